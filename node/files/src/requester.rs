@@ -15,7 +15,7 @@ use mucura_metadata::{Origin, Record, Version, decode, encode_single_version};
 use mucura_s3::S3;
 use mucura_s3::front_end::{
     Bucket, Call, Failure, Incoming, Item, Options, PlainHead, Sender, Shared, Signer, client_headers,
-    s3_error, text,
+    have_same_bytes, s3_error, text,
 };
 use mucura_s3_wire::auth::SignatureForm;
 use mucura_s3_wire::request::check_new_key;
@@ -248,8 +248,12 @@ async fn copy(shared: &Shared, rename: &FolderRename, file: &FolderFile) -> Resu
     let new_key = text(&rename.new_key(file.key.as_bytes()));
     let item = Item::new(file.key.clone(), new_key.clone(), &file.info);
     match call.destination_of_move(&bucket, &new_key).await? {
-        Some(existing) if item.is_copied_as(&existing) => {}
-        Some(_) => return Ok(()),
+        Some(existing) => {
+            let versions = [(&bucket, file.key.as_str(), &file.info), (&bucket, &new_key, &existing)];
+            if !item.is_same_file(&existing) || !have_same_bytes(&call, versions).await? {
+                return Ok(());
+            }
+        }
         None => {
             // Only the home site can promise that nothing is replaced.
             let is_home = call.fresh.check_write(&bucket.record, true).await.is_ok();

@@ -20,7 +20,9 @@ pub use crate::object::delete::delete_and_report;
 pub use crate::object::new_object::NewObject;
 pub use crate::object::{checksums, conditions, encryption, get_object, put_object, writer};
 pub use crate::operations::perform;
-pub use crate::rename::copying::{Item, asks_for_copy, has_customer_key, intent, refuse_customer_key};
+pub use crate::rename::copying::{
+    Item, asks_for_copy, has_customer_key, have_same_bytes, intent, may_have_same_bytes, refuse_customer_key,
+};
 pub use crate::rename::file::{Conditions, FileMove};
 pub use crate::rename::operation::{RenameOptions, rename_file, source_of};
 pub use crate::rename::{check_destination, clash_error, destination_exists};

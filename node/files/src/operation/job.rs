@@ -177,8 +177,9 @@ async fn next_step(files: &Files, id: OperationId) -> Result<bool, Interruption>
         }
         result => result?,
     };
-    change(&shared.store, id, OperationChange::Advance { from: position, to: next, renamed, skips })
-        .await
-        .map_err(retry)?;
+    if files.may_record_step().await {
+        let advance = OperationChange::Advance { from: position, to: next, renamed, skips };
+        change(&shared.store, id, advance).await.map_err(retry)?;
+    }
     Ok(true)
 }

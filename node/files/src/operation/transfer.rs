@@ -1,7 +1,10 @@
 //! Copies, moves or deletes one file, or renames one folder, so that a repetition does no harm.
 
 use mucura_metadata::operations::{Action, Entry, OperationId, is_made_by};
-use mucura_s3::front_end::{BodyFacts, Call, Failure, FileMove, Step, check_destination, destination_exists};
+use mucura_s3::front_end::{
+    BodyFacts, Call, Failure, FileMove, Step, check_destination, destination_exists, have_same_bytes,
+    may_have_same_bytes,
+};
 use mucura_s3_wire::ErrorCode;
 use mucura_s3_wire::request::OperationName;
 use mucura_store::{FolderFile, ObjectInfo};
@@ -20,18 +23,28 @@ pub(super) enum FolderRenamed {
 }
 
 impl Walk<'_> {
-    /// Whether `found`, at the destination, has the content that would be copied there. That is so if an interrupted step
-    /// of the operation `id` has copied it, or if the move that is being undone never came to delete it.
-    fn has_same_content(&self, file: &ObjectInfo, found: &ObjectInfo, id: Option<OperationId>) -> bool {
-        let (own, other) = (&file.record.summary, &found.record.summary);
+    /// Whether `found`, at the destination, may be what would be copied there. That is so if an interrupted step of the
+    /// operation `id` has copied it, or if the move that is being undone never came to delete it.
+    fn may_be_there(&self, file: &ObjectInfo, found: &ObjectInfo, id: Option<OperationId>) -> bool {
         let is_copy = found.order > file.order
             && id.is_some_and(|id| is_made_by(&found.record, self.call.store().site(), id));
         let is_original =
             self.undoes.is_some_and(|undone| found.record.arrived() < undone.started && !self.is_rename());
-        (is_copy || is_original) && (own.size, own.adler32) == (other.size, other.adler32)
+        (is_copy || is_original) && may_have_same_bytes([file, found])
     }
 
-    /// Whether another file or a folder has the name that this file is to get.
+    /// Whether the file needs no copy. Unlike a plan, this may read all of it.
+    async fn is_there(&self, own: &Call<'_>, file: &FolderFile, to: &str) -> Result<bool, Failure> {
+        let Some(found) = own.destination_of_move(&self.destination, to).await? else { return Ok(false) };
+        if is_folder(to) && file.info.record.summary.size == 0 {
+            return Ok(true);
+        }
+        let versions = [(&self.source, file.key.as_str(), &file.info), (&self.destination, to, &found)];
+        Ok(self.may_be_there(&file.info, &found, own.incoming.options.origin.operation())
+            && have_same_bytes(own, versions).await?)
+    }
+
+    /// Whether another file or a folder has the name that this file is to get, as far as the metadata tells.
     pub(super) async fn is_in_the_way(
         &self,
         file: &FolderFile,
@@ -39,7 +52,7 @@ impl Walk<'_> {
         id: Option<OperationId>,
     ) -> Result<bool, Failure> {
         Ok(match self.call.destination_of_move(&self.destination, to).await? {
-            Some(found) => !self.has_same_content(&file.info, &found, id),
+            Some(found) => !self.may_be_there(&file.info, &found, id),
             None => self.call.name_clash(&self.destination, to).await?.is_some(),
         })
     }
@@ -55,11 +68,7 @@ impl Walk<'_> {
             return self.deletion(own, file).perform().await;
         }
         let (to, item, is_move) = (new_key(entry, &file.key), item(entry, file), self.action == Action::Move);
-        let (found, id) =
-            (own.destination_of_move(&self.destination, &to).await?, own.incoming.options.origin.operation());
-        let is_there = found.is_some_and(|found| {
-            self.has_same_content(&file.info, &found, id) || (is_folder(&to) && item.size() == 0)
-        });
+        let is_there = self.is_there(own, file, &to).await?;
         if !is_there && self.is_rename() && !is_folder(&to) {
             return self.rename_file(own, entry, [&file.key, &to]).await;
         }

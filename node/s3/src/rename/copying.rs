@@ -1,6 +1,8 @@
 //! The steps that copy an object to another name, and that delete the source of a move afterwards.
 
+use futures_util::TryStreamExt as _;
 use http::{HeaderName, HeaderValue};
+use md5::{Digest as _, Md5};
 use mucura_access::Intent;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{EncryptionMethod, VersionRecord, VersionSummary};
@@ -11,6 +13,8 @@ use mucura_store::ObjectInfo;
 use mucura_types::Order;
 
 use crate::answer::quoted;
+use crate::bucket::Bucket;
+use crate::errors::Failure;
 use crate::request::call::Call;
 use crate::request::step::Step;
 
@@ -119,9 +123,52 @@ impl Item {
             .only_of_version(self.order)
     }
 
-    /// Whether this version is the copy that an interrupted move has made.
-    pub fn is_copied_as(&self, ObjectInfo { order, record }: &ObjectInfo) -> bool {
-        let (own, other) = (&self.summary, &record.summary);
-        record.file(*order) == self.file && (other.size, other.adler32) == (own.size, own.adler32)
+    /// Whether this version is the same file, as the copy that an interrupted move has made is.
+    pub fn is_same_file(&self, ObjectInfo { order, record }: &ObjectInfo) -> bool {
+        record.file(*order) == self.file
     }
+}
+
+/// Whether the metadata of two versions allows that they have the same bytes.
+pub fn may_have_same_bytes([one, other]: [&ObjectInfo; 2]) -> bool {
+    let (one, other) = (&one.record.summary, &other.record.summary);
+    let has_parts = one.etag.parts.or(other.etag.parts).is_some();
+    (one.size, one.adler32) == (other.size, other.adler32) && (has_parts || one.etag == other.etag)
+}
+
+/// Whether two versions have the same bytes, so that a move may delete one of them.
+///
+/// Adler-32 often misses a small change, and the ETag of a multipart upload differs from that of its copy. Such versions
+/// are therefore read. Nothing of them may be shown to the caller.
+pub async fn have_same_bytes(
+    call: &Call<'_>,
+    [one, other]: [(&Bucket, &str, &ObjectInfo); 2],
+) -> Result<bool, Failure> {
+    if !may_have_same_bytes([one.2, other.2]) {
+        return Ok(false);
+    }
+    Ok(one.2.record.summary.etag == other.2.record.summary.etag
+        || md5_of(call, one).await? == md5_of(call, other).await?)
+}
+
+async fn md5_of(
+    call: &Call<'_>,
+    (bucket, key, info): (&Bucket, &str, &ObjectInfo),
+) -> Result<[u8; 16], Failure> {
+    let summary = &info.record.summary;
+    if summary.etag.parts.is_none() {
+        return Ok(summary.etag.md5);
+    }
+    let reader = call.fresh.reader_with_replicas(&bucket.record, key, info, None)?;
+    let (mut stream, mut md5) = (reader.open(0..summary.size).await?, Md5::new());
+    while let Some(piece) = stream.try_next().await? {
+        md5 = call
+            .shared
+            .runtime
+            .blocking
+            .run(move || md5.chain_update(piece))
+            .await
+            .map_err(|_| ErrorCode::InternalError)?;
+    }
+    Ok(md5.finalize().into())
 }

@@ -22,6 +22,7 @@ pub struct EmbeddedNode {
     pub health: Router,
     /// How many metadata records its requests and background jobs have read, apart from those about nodes and drives.
     pub records_read: Arc<AtomicU64>,
+    pub files: mucura_files::Files,
     node: Arc<Node>,
 }
 
@@ -40,6 +41,7 @@ impl EmbeddedNode {
             admin: admin::router(running.clone()),
             health: health::router(running),
             records_read,
+            files: node.dav.files().clone(),
             node,
         })
     }

@@ -147,6 +147,114 @@ async fn crashes_change_no_result_of_an_operation_or_of_its_undo() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_crash_at_the_end_of_any_step_changes_no_result() {
+    let site = Site::start().await;
+    let alice = alice_in_group(&site).await;
+    fill(&alice, "user-alice/runs/", MANY).await;
+    let (before, mut steps) = (files(&site).await, site.files().intercept_steps());
+    // Returns the operation, and whether it had a step of this number.
+    let mut perform = async |request: Value, crashing_step: usize| {
+        let mut has_crashed = false;
+        let answer_steps = async {
+            for number in 0.. {
+                let step = steps.recv().await.unwrap();
+                match number == crashing_step {
+                    true => has_crashed = true,
+                    false => step.send(()).unwrap(),
+                }
+            }
+        };
+        let done = tokio::select! {
+            done = perform(&alice, &request) => done,
+            () = answer_steps => unreachable!(),
+        };
+        let result = json!([done["state"], done["files"], done["skipped"]]);
+        assert_eq!(result, json!(["done", MANY, 0]), "{request}");
+        (done, has_crashed)
+    };
+
+    for (action, to, keys) in [
+        ("move", "group-juno/runs/", [0, MANY]),
+        ("copy", "group-juno/runs/", [MANY, MANY]),
+        ("delete", "", [0, 0]),
+        ("move", "user-alice/new/", [MANY, 0]),
+    ] {
+        // A rename takes the whole folder in one step.
+        for step in 0..if to.starts_with(HOME) { 1 } else { 2 } {
+            let trash = alice.trash(GROUP).await;
+            let (done, has_crashed) = perform(request(action, "user-alice/runs/", to), step).await;
+            assert!(has_crashed, "{action} {to} {step}");
+            assert_eq!([site.root().keys(HOME).await.len(), site.root().keys(GROUP).await.len()], keys);
+            assert_eq!(alice.trash(GROUP).await, trash, "a file was copied twice");
+            assert!(perform(about("undo", &done), step).await.1 || step > 0);
+        }
+        assert!(files(&site).await == before, "{action} {to}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_step_runs_after_a_revocation_with_or_without_a_crash() {
+    let site = Site::start().await;
+    let alice = alice_in_group(&site).await;
+    fill(&alice, "group-juno/runs/", MANY).await;
+    let mut steps = site.files().intercept_steps();
+    let mut next = request("copy", "group-juno/runs/", "group-juno/copy/");
+    // The revocation comes at the end of a step, which then crashes or is recorded. Another manager resumes.
+    for (name, crashes, copies) in [("bob", true, 250), ("carol", false, 250), ("dave", true, MANY)] {
+        let user = User::invite(&site, name).await;
+        alice.call("SetManagedMember", json!({ "group": "juno", "user": name, "role": "manager" })).await;
+        let operation = start(&user, &next).await;
+        let step = steps.recv().await.unwrap();
+        user.call("RevokeOwnCredentials", json!({})).await;
+        if crashes {
+            drop(step);
+        } else {
+            step.send(()).unwrap();
+        }
+        next = about("resume", &operation);
+        assert_eq!(end_of(&alice, operation).await["stop_reason"], "revoked");
+        assert_eq!(alice.client.keys(GROUP).await.len(), MANY + copies);
+    }
+    drop(steps);
+    assert_eq!(perform(&alice, &next).await["files"], MANY);
+}
+
+/// Two contents with the same length and Adler-32.
+const TWINS: [&str; 2] = ["bbb", "c`c"];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_undo_takes_a_file_for_the_original_only_if_it_has_the_same_bytes() {
+    let site = Site::start().await;
+    let alice = alice_in_group(&site).await;
+    let client = &alice.client;
+    client.enable_versioning(HOME).await;
+    for (name, is_multipart, older) in [("a", false, 0), ("b", true, 0), ("c", false, 1), ("d", true, 1)] {
+        let [home, group] = [HOME, GROUP].map(|bucket| format!("/{bucket}/{name}"));
+        match is_multipart {
+            true => client.put_as_part(&home, TWINS[older]).await,
+            false => client.put(&home, TWINS[older]).await,
+        }
+        client.put(&home, TWINS[1]).await;
+        let moved = perform(&alice, &request("move", &home[1..], &group[1..])).await;
+        // The owner uncovers the older version.
+        let versions =
+            client.s3("GET", &format!("/{HOME}?versions&prefix={name}")).await.elements("VersionId");
+        for version in &versions[..2] {
+            client.delete(&format!("{home}?versionId={version}")).await;
+        }
+
+        let undone = perform(&alice, &about("undo", &moved)).await;
+        assert_eq!(client.get(&home).await, TWINS[older].as_bytes());
+        if older == 0 {
+            assert_eq!(client.get(&group).await, TWINS[1].as_bytes());
+            assert_eq!(undone["skipped_files"][0]["key"], name);
+        } else {
+            client.s3("HEAD", &group).await.expect(404);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_undo_restores_names_contents_and_identities_with_and_without_versioning() {
     for has_versions in [false, true] {
         let site = Site::start().await;

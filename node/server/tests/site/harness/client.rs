@@ -103,6 +103,16 @@ impl Client {
         self.s3("PUT", path).body(body).await.expect(200);
     }
 
+    /// Stores the body as a multipart upload, so that its ETag is not its MD5.
+    pub(crate) async fn put_as_part(&self, path: &str, body: impl AsRef<[u8]>) {
+        let upload =
+            self.s3("POST", &format!("{path}?uploads")).await.expect(200).elements("UploadId").remove(0);
+        let part = self.s3("PUT", &format!("{path}?partNumber=1&uploadId={upload}")).body(body).await;
+        let part = format!("<Part><PartNumber>1</PartNumber><ETag>{}</ETag></Part>", part.header("etag"));
+        let list = format!("<CompleteMultipartUpload>{part}</CompleteMultipartUpload>");
+        self.s3("POST", &format!("{path}?uploadId={upload}")).body(list).await.expect(200);
+    }
+
     pub(crate) async fn get(&self, path: &str) -> Vec<u8> {
         self.s3("GET", path).await.expect(200).bytes().to_vec()
     }

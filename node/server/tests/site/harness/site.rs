@@ -144,6 +144,10 @@ impl Site {
         self.any_node().records_read.load(Ordering::Relaxed)
     }
 
+    pub(crate) fn files(&self) -> &mucura_files::Files {
+        &self.any_node().files
+    }
+
     /// A directory for the test's own files. It is removed with the site.
     pub(crate) fn dir(&self) -> &Path {
         self.dir.path()
