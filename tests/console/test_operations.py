@@ -15,6 +15,7 @@ from harness.console import (
     store,
     stored,
 )
+from harness.processes import rss_bytes
 from harness.researcher import PASSWORD, Researcher, client, unique
 from harness.waiting import wait_for
 
@@ -173,3 +174,31 @@ def test_another_node_completes_a_move_after_the_tab_is_closed_and_its_node_has_
     assert (latest(ada)["files"], latest(ada)["skipped"]) == (count, 0)
     listings = survivor.get_paginator("list_objects_v2").paginate(Bucket=group)
     assert list(listings.search("Contents[].Size")) == [size] * count
+
+
+@pytest.mark.alone
+@pytest.mark.long
+def test_the_memory_of_a_move_does_not_grow_with_the_folder(new_demo, folder):
+    # sled, a larger cache and huge pages would fill with the new metadata, as they do after any writes.
+    settings = {"MUCURA_METADATA_ENGINE": "redb", "MUCURA_METADATA_CACHE_MIB": "8", "MIMALLOC_ALLOW_THP": "0"}
+    site, counts, peaks = new_demo(nodes=1, environment=settings), (20_000, 200_000), []
+    people = [Researcher.invited(site, folder, "ada") for _ in counts]
+    for ada, count in zip(people, counts, strict=True):
+        ada.client = ada.s3()
+        fill(ada, count, 1)
+    for ada, count in zip(people, counts, strict=True):
+        site.terminate(0)
+        site.start_node(0)
+        samples = [rss_bytes(site.pid(0))]
+        ada.run("files", "move", f"{ada.bucket}/runs", new_group(site, ada), "--yes", "--no-wait")
+
+        def is_done(ada=ada, samples=samples):
+            samples.append(rss_bytes(site.pid(0)))
+            return latest(ada)["state"] == "done"
+
+        wait_for(is_done, 900, "the move is done")
+        assert latest(ada)["files"] == count
+        print(f"{count} files: {[it >> 20 for it in samples[:: len(samples) // 12 + 1]]} MiB")
+        peaks.append(max(samples))
+    print(f"peak memory: {[peak >> 20 for peak in peaks]} MiB")
+    assert peaks[1] < peaks[0] + (64 << 20)
