@@ -1,4 +1,6 @@
-"""The demo stops only the nodes that were removed from its site."""
+"""The demo stops only the nodes that were removed from its site, and counts its disk once."""
+
+import shutil
 
 import pytest
 
@@ -18,3 +20,9 @@ def test_a_node_that_the_site_lists_under_another_address_keeps_running(new_demo
         assert demo.start().running() == [0, 1, 2]
         wait_for(lambda: new in demo.status()["nodes"][1]["admin"], 30, "the site has the address")
         demo.stop()
+
+
+def test_the_drives_of_a_demo_share_the_space_of_their_file_system(shared_demo):
+    drives = shared_demo.status()["drives"]
+    total = sum(drive["usage"]["bytes_total"] for drive in drives)
+    assert 0 <= shutil.disk_usage(shared_demo.path(0)).total - total < len(drives)

@@ -78,6 +78,9 @@ pub struct Serve {
     /// Exit when standard input ends, so that the node does not outlive its parent process.
     #[arg(long, hide = true)]
     pub until_stdin_ends: bool,
+    /// How many drives share one file system, as those of a demo do. The admin API gives each its part of the space.
+    #[arg(long, hide = true)]
+    pub drives_per_disk: Option<std::num::NonZeroU64>,
 }
 
 /// The directory, addresses and drives of a new node.

@@ -95,7 +95,14 @@ async fn serve_node(arguments: Serve, environment: Environment) -> anyhow::Resul
     } else {
         start_logging(settings.log.format.parse()?, &settings.log.filter)?;
         let runtime = machine(usize::try_from(settings.node.threads)?, &environment);
-        let served = serve::serve(settings, runtime, &environment, arguments.until_stdin_ends).await;
+        let served = serve::serve(
+            settings,
+            runtime,
+            &environment,
+            arguments.until_stdin_ends,
+            arguments.drives_per_disk,
+        )
+        .await;
         // The error goes to the terminal, but an operator of a service often reads only its log.
         if let Err(error) = &served {
             tracing::error!(error = error_chain(error.as_ref()), "node stopped with an error");

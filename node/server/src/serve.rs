@@ -17,6 +17,7 @@ mod stdin_end;
 mod systemd;
 mod traffic_history;
 
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,6 +50,7 @@ pub async fn serve(
     runtime: Runtime,
     environment: &Environment,
     until_stdin_ends: bool,
+    drives_per_disk: Option<NonZeroU64>,
 ) -> anyhow::Result<()> {
     if !mucura_chunks::cpu_supported() {
         bail!(
@@ -67,6 +69,9 @@ pub async fn serve(
         node = start_node(&settings, &runtime, &network, loaded) => node?,
         () = stop_requested(&mut signals, until_stdin_ends) => return Ok(()),
     };
+    if let Some(drives) = drives_per_disk {
+        node.drives_per_disk.get_or_init(|| drives);
+    }
     listeners.open(&node, &settings);
     tracing::info!(
         node = %node.membership.node,

@@ -30,7 +30,7 @@ pub(super) const ROUTES: &[Route] = &[
 impl Handler for ListDrives {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Drives, AdminError> {
         let status = node.store.status().await?;
-        Ok(Drives { drives: status.drives.into_iter().map(drive_answer).collect() })
+        Ok(Drives { drives: status.drives.into_iter().map(|drive| drive_answer(node, drive)).collect() })
     }
 }
 
@@ -40,7 +40,8 @@ impl Handler for ListDisks {
     }
 }
 
-pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
+pub(super) fn drive_answer(node: &Node, drive: DriveStatus) -> Drive {
+    let own_part = |bytes: u64| node.drives_per_disk.get().map_or(bytes, |drives| bytes / *drives);
     let hung = drive.details.is_some_and(|details| details.is_hung);
     let state = match drive.health.as_ref().map(|health| health.state) {
         None => DriveState::Unknown,
@@ -50,8 +51,8 @@ pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
         Some(DriveServiceState::Failed) => DriveState::Failed,
     };
     let usage = drive.health.map(|health| DriveUsage {
-        bytes_total: health.bytes_total,
-        bytes_free: health.bytes_free,
+        bytes_total: own_part(health.bytes_total),
+        bytes_free: own_part(health.bytes_free),
         shards: health.shards,
         missing_shards: health.missing,
         latency_ms: health.latency.and_then(|latency| latency.as_millis().try_into().ok()),

@@ -62,7 +62,7 @@ impl Handler for GetStatus {
                 .collect(),
             backends: backends?.into_iter().map(backend_answer).collect(),
             nodes: status.nodes.into_iter().map(node_answer).collect(),
-            drives: status.drives.into_iter().map(drives::drive_answer).collect(),
+            drives: status.drives.into_iter().map(|drive| drives::drive_answer(node, drive)).collect(),
         }
         .with_summary())
     }

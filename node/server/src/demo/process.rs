@@ -16,12 +16,14 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(40);
 /// One node of the demo, with its process if it runs.
 pub(super) struct NodeProcess {
     dir: PathBuf,
+    /// The drives of the whole demo, which share one file system.
+    demo_drives: u32,
     child: Option<Child>,
 }
 
 impl NodeProcess {
-    pub(super) fn at(dir: PathBuf) -> Self {
-        Self { dir, child: None }
+    pub(super) fn at(dir: PathBuf, demo_drives: u32) -> Self {
+        Self { dir, demo_drives, child: None }
     }
 
     /// The file that holds the node's log lines.
@@ -53,6 +55,7 @@ impl NodeProcess {
             .arg("--config")
             .arg(self.dir.join(mucura_member::CONFIG_FILE))
             .arg("--until-stdin-ends")
+            .arg(format!("--drives-per-disk={}", self.demo_drives))
             .envs(environment)
             // The node ends when the demo's end of this pipe closes, even if the demo is killed.
             .stdin(Stdio::piped())

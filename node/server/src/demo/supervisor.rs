@@ -209,7 +209,8 @@ impl Demo {
         let state = load_or_make(runtime, &dir, options).await?;
         let control = Control::listen(&dir)?;
         let program = std::env::current_exe().context("find this program")?;
-        let process = |number| NodeProcess::at(DemoState::node_dir(&dir, number));
+        let drives = u32::from(state.nodes) * u32::from(state.drives);
+        let process = |number| NodeProcess::at(DemoState::node_dir(&dir, number), drives);
         let nodes = (1..=usize::from(state.nodes)).map(process).collect();
         let advertised = options.sites_advertise;
         Ok(Self {

@@ -56,7 +56,7 @@ async fn a_token_lets_one_machine_in_which_then_votes() {
     let settings = read_settings(&NodeDir::at(&first.dir));
     let admin = settings.admin.url.clone();
     let environment = Environment::default();
-    let one = crate::serve::serve(settings, runtime.clone(), &environment, false);
+    let one = crate::serve::serve(settings, runtime.clone(), &environment, false, None);
     let (second, third) = (plan(top.path(), "second"), plan(top.path(), "third"));
     let two = async {
         wait_until_ready(&first.settings).await;
@@ -99,7 +99,7 @@ async fn a_token_lets_one_machine_in_which_then_votes() {
         let settings = read_settings(&dir);
         let second_admin = settings.admin.url.clone();
         let environment = Environment::default();
-        let serve = crate::serve::serve(settings, runtime.clone(), &environment, false);
+        let serve = crate::serve::serve(settings, runtime.clone(), &environment, false, None);
         let voted = async {
             let end = Instant::now() + Duration::from_secs(60);
             loop {

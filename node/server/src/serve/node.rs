@@ -1,5 +1,6 @@
 //! A running node: the member of the site, and the S3 front end above it.
 
+use std::num::NonZeroU64;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
@@ -65,6 +66,8 @@ pub(crate) struct Node {
     pub(crate) s3: S3,
     pub(crate) dav: Dav,
     pub(crate) disks: KnownDisks,
+    /// Set only in a demo, all of whose drives share one file system.
+    pub(crate) drives_per_disk: OnceLock<NonZeroU64>,
     pub(crate) dumps: OpenDumps,
     pub(crate) metrics: Arc<Metrics>,
     /// None if the operator wants no audit log.
@@ -159,6 +162,7 @@ impl Node {
             certificate,
             s3_certificate: OnceLock::new(),
             grid_certificate: OnceLock::new(),
+            drives_per_disk: OnceLock::new(),
             dumps: OpenDumps::default(),
             nonces: Nonces::default(),
             admin_calls: Timings::default(),
