@@ -5,7 +5,8 @@ use std::io::IsTerminal as _;
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use mucura_admin_api::self_service::storage::{
-    CreateDropBox, CreateLink, CreateShare, LinkCreated, LinkOptions, ListOwnShares, RevokeOwnShare,
+    CreateDropBox, CreateLink, CreateShare, GetOwnLink, LinkCreated, LinkOptions, ListOwnShares,
+    RevokeOwnShare,
 };
 use mucura_types::units::parse_size;
 
@@ -70,6 +71,11 @@ enum ShareCommand {
         #[command(flatten)]
         options: LinkArguments,
     },
+    /// Prints the URL of a link or drop box that you made at this site.
+    Url {
+        /// The ID that `share list` shows.
+        id: String,
+    },
     /// Shows what suspended shares and links would open, and resumes them. Links keep their URLs.
     Resume(ResumeArguments),
     /// Ends a share or link, or declines one that somebody made for you or for a group that you manage.
@@ -108,7 +114,7 @@ fn read_password() -> anyhow::Result<String> {
 }
 
 fn link_text(LinkCreated { url, link }: &LinkCreated) -> String {
-    format!("{}\nThe URL is shown only now:\n{url}\n", table(std::slice::from_ref(link)))
+    format!("{}\nThe URL is:\n{url}\n", table(std::slice::from_ref(link)))
 }
 
 impl ShareArguments {
@@ -127,6 +133,9 @@ impl ShareArguments {
                 &login.call(&CreateDropBox { bucket, bytes, options: options.read()? }).await?,
                 link_text,
             ),
+            ShareCommand::Url { id } => {
+                out.print(&login.call(&GetOwnLink { id }).await?, |link| format!("{}\n", link.url))
+            }
             ShareCommand::Resume(arguments) => arguments.run(&login, out).await,
             ShareCommand::Revoke { id } => out.print(&login.call(&RevokeOwnShare { id }).await?, |revoked| {
                 format!("{} is revoked.\n", revoked.deleted)

@@ -64,6 +64,7 @@ pub fn page(
             || !is_known_site(plan.view, plan.site, subject.site())?
             || (entry.id.kind == Kind::Share && shares::clean_up(plan, &entry)?)
             || shares::is_unused_place(plan, &entry)?
+            || crate::links::is_unused_secret(plan, &entry)?
             || crate::computers::is_of_removed_key(plan, &entry)?
         {
             dropped.push(entry.id);

@@ -84,6 +84,29 @@ pub fn describe(accounts: &Accounts<'_>, group: &Standing) -> Result<GroupInfo, 
     })
 }
 
+/// The names of the managers that were added by name. Only members learn whether the group exists.
+pub fn managers(
+    accounts: &Accounts<'_>,
+    caller: &Principal,
+    name: &str,
+) -> Result<Vec<String>, AccountError> {
+    let is_own = |group: &Standing| caller.requester().role_in(group.id).is_some();
+    let group = users::find(accounts, name)?.filter(is_own).ok_or_else(|| {
+        AccountError::Forbidden(Message::because(
+            "RoleNeeded",
+            format!("you are not a member of a group {name}"),
+        ))
+    })?;
+    let mut names = Vec::new();
+    for (member, _) in
+        members(accounts, group.id)?.into_iter().filter(|(_, role)| *role == GroupRole::Manager)
+    {
+        names.extend(accounts.name_of(member)?);
+    }
+    names.sort();
+    Ok(names)
+}
+
 /// The members that were added by name.
 pub(crate) fn members(
     accounts: &Accounts<'_>,

@@ -1,13 +1,11 @@
 //! Changes the end and the password of a link. Its URL stays the same.
 
-use mucura_access::Action;
 use mucura_metadata::accounts::{Audience, EntryId, Kind, Share, SharePlace, Value, share_place};
 use mucura_types::Timestamp;
 
 use crate::error::{AccountError, Message};
 use crate::grant::Caller;
 use crate::plan::Plan;
-use crate::shares::{self, KnownShare};
 use crate::{links, users};
 
 /// What becomes of the password of a link.
@@ -27,12 +25,7 @@ pub fn change(
     lifetime_s: Option<u64>,
     password: &PasswordChange,
 ) -> Result<(), AccountError> {
-    let is_wanted =
-        |known: &KnownShare| known.id() == id && matches!(known.share.audience, Audience::Link { .. });
-    let known = shares::given(plan, &caller.principal)?.into_iter().find(is_wanted);
-    let known = known.ok_or_else(|| AccountError::NotFound("there is no link with this ID".into()))?;
-    let grant = shares::grant(plan, caller, Action::CreateLink, (&known.bucket_name, &known.share.path))?;
-    links::check_not_blocked(grant.bucket(), &known.bucket_name)?;
+    let known = links::managed_by(plan, caller, id)?;
     let EntryId { subject, name, author, .. } = &known.entry.id;
     let manager = links::managing_site(plan, *author)?;
     if manager != plan.site {

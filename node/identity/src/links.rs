@@ -1,12 +1,13 @@
 //! Links for people without an account, and drop boxes.
 //!
-//! A link is a share for whoever has its secret, of which only a hash is stored. Opening it yields a session token.
-//! Its holder is a requester of its own, and each request looks up the link and what its maker may do now.
+//! A link is a share for whoever has its secret, and is named by a hash of it. Only the site that made it keeps the
+//! secret, encrypted. Opening a link yields a session token. Its holder is a requester of its own, and each request looks
+//! up the link and what its maker may do now.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use mucura_access::{Action, LinkLimit, LinkMaker};
-use mucura_metadata::accounts::{Audience, Generations, Kind, Value, entries_named, indexed};
+use mucura_metadata::accounts::{Audience, Entry, EntryId, Generations, Kind, Value, entries_named, indexed};
 use mucura_metadata::stewards::{Cause, steward};
 use mucura_metadata::usage::{Class, Quota, default_quota};
 use mucura_metadata::{BucketRecord, ListQuery, current_version, list_objects};
@@ -134,8 +135,54 @@ pub fn create(
     let generations = users::user(plan, caller.principal.user)?.generations;
     let audience =
         Audience::Link { is_drop_box: new.is_drop_box, openings_max: new.openings_max, generations };
-    let id = shares::store(plan, &grant, (&name_of(&secret), password_hash), audience, Some(lifetime_s))?;
+    let name = name_of(&secret);
+    let id = shares::store(plan, &grant, (&name, password_hash), audience, Some(lifetime_s))?;
+    if mucura_metadata::format_version(plan.view)? >= mucura_metadata::shares::FORMAT_VERSION {
+        plan.put_secret(bucket.owner, &name, Value::LinkSecret, secret.as_bytes(), None)?;
+    }
     Ok((id, secret))
+}
+
+/// Finds the link with this id, if the caller could make it now.
+pub(crate) fn managed_by(
+    accounts: &Accounts<'_>,
+    caller: &Caller,
+    id: &str,
+) -> Result<KnownShare, AccountError> {
+    let is_wanted =
+        |known: &KnownShare| known.id() == id && matches!(known.share.audience, Audience::Link { .. });
+    let known = shares::given(accounts, &caller.principal)?.into_iter().find(is_wanted);
+    let known = known.ok_or_else(|| AccountError::NotFound("there is no link with this ID".into()))?;
+    let grant = shares::grant(accounts, caller, Action::CreateLink, (&known.bucket_name, &known.share.path))?;
+    check_not_blocked(grant.bucket(), &known.bucket_name)?;
+    Ok(known)
+}
+
+/// The secret of a link. Only its maker gets it, because another manager could still use it after leaving the group.
+pub fn secret(accounts: &Accounts<'_>, caller: &Caller, id: &str) -> Result<String, AccountError> {
+    let known = managed_by(accounts, caller, id)?;
+    if known.share.maker != caller.principal.user {
+        let message = Message::because("NotLinkMaker", "only the person who made a link can see its URL");
+        return Err(AccountError::Forbidden(message));
+    }
+    let EntryId { subject, name, .. } = &known.entry.id;
+    let entry = accounts.entry(*subject, Kind::LinkSecret, name)?.ok_or_else(|| {
+        AccountError::NotFound(Message::because(
+            "LinkUrlUnknown",
+            "this site does not know the URL of the link, because another site or an earlier release made it",
+        ))
+    })?;
+    to_text(accounts.secret(&entry)?)
+}
+
+/// Whether this entry is the secret of a link that is revoked or gone.
+pub(crate) fn is_unused_secret(accounts: &Accounts<'_>, entry: &Entry) -> Result<bool, AccountError> {
+    let EntryId { subject, kind, name, .. } = &entry.id;
+    if *kind != Kind::LinkSecret {
+        return Ok(false);
+    }
+    let links = entries_named(accounts.view, *subject, Kind::Share, name)?;
+    Ok(links.is_empty() || links.iter().any(|link| link.value() == Some(&Value::ShareRevoked)))
 }
 
 /// A link that works now.

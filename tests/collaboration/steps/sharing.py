@@ -109,6 +109,16 @@ def decline(world, site, user, bucket, name):
 
 
 @step(1, user="manager", name=_grant)
+def copy_link(world, site, user, bucket, name):
+    """Asks for the URL of a link again, which only its maker may get."""
+    actor, grant = Actor(world, site, user), find(bucket.grants, name)
+    require(isinstance(grant.recipient, Credential), "it is no link")
+    path = urlsplit(actor.call("GetOwnLink", id=grant.id)["url"]).path
+    if grant.recipient.user is not user or not path.startswith(grant.recipient.link):
+        actor.report("no-effect", bucket, "", f"gets a URL of {name} that the site must not give")
+
+
+@step(1, user="manager", name=_grant)
 def expire_link(world, site, user, bucket, name):
     """Shortens a link to one second, which then passes."""
     actor, grant = Actor(world, site, user), find(bucket.grants, name)

@@ -30,8 +30,10 @@ pub(super) const SHARING: &[Declaration] = &[
     Declaration::of::<ReinstateOwnShare>(),
     Declaration::of::<PreviewOwnShare>(),
     Declaration::of::<ChangeOwnLink>(),
+    Declaration::of::<GetOwnLink>(),
     Declaration::of::<FindColleagues>(),
     Declaration::of::<ListGroupShares>(),
+    Declaration::of::<ListGroupManagers>(),
 ];
 
 object! {
@@ -207,7 +209,7 @@ object! {
 }
 
 object! {
-    /// A new link. Its URL is shown only this once.
+    /// A link with its URL.
     pub struct LinkCreated {
         /// The URL to hand out.
         pub url: String,
@@ -352,6 +354,41 @@ object! {
 call!(ChangeOwnLink => Share, POST, User, {
     let link = link_example(ShareAccess::Read).1.link;
     (Self { id: link.id.clone(), lifetime_s: Some(2_592_000), password: None }, link)
+});
+
+object! {
+    /// Returns the URL of a link to the person who made it, at the site that made it.
+    #[serde(deny_unknown_fields)]
+    pub struct GetOwnLink {
+        /// The ID of the link.
+        pub id: String,
+    }
+}
+
+call!(GetOwnLink => LinkCreated, POST, User, {
+    let created = link_example(ShareAccess::Read).1;
+    (Self { id: created.link.id.clone() }, created)
+});
+
+object! {
+    /// Tells a member of a group who can share its files.
+    #[serde(deny_unknown_fields)]
+    pub struct ListGroupManagers {
+        /// The name or the ID of the group.
+        pub group: String,
+    }
+}
+
+object! {
+    /// The managers of a group.
+    pub struct GroupManagers {
+        /// The names of those who were added by name. An identity provider can make others managers too.
+        pub managers: Vec<String>,
+    }
+}
+
+call!(ListGroupManagers => GroupManagers, POST, User, {
+    (Self { group: "juno".to_owned() }, GroupManagers { managers: vec!["alice".to_owned()] })
 });
 
 object! {

@@ -10,14 +10,15 @@ use mucura_admin_api::calls::shares::{Share, Shares};
 use mucura_admin_api::calls::trash::Trash;
 use mucura_admin_api::self_service::storage::{
     ChangeOwnLink, Colleague, Colleagues, CreateDropBox, CreateLink, CreateShare, DeletedFiles,
-    FindColleagues, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions, ListGroupShares,
-    ListOwnDeletedFiles, ListOwnEndedShares, ListOwnShares, ListOwnTrash, PreviewOwnShare, ReinstateOwnShare,
-    RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod, SharePreview,
+    FindColleagues, GetOwnLink, GetOwnUsage, GetOwnUsageReport, GroupManagers, LinkCreated, LinkOptions,
+    ListGroupManagers, ListGroupShares, ListOwnDeletedFiles, ListOwnEndedShares, ListOwnShares, ListOwnTrash,
+    PreviewOwnShare, ReinstateOwnShare, RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare,
+    SetOwnTrashPeriod, SharePreview,
 };
-use mucura_identity::links::NewLink;
+use mucura_identity::links::{self, NewLink};
 use mucura_identity::shares::{self, NewShare};
 use mucura_identity::trash::{self, TrashGrant};
-use mucura_identity::{AccountError, Accounts, Caller, Principal, Standing, colleagues, suspensions};
+use mucura_identity::{AccountError, Accounts, Caller, Principal, Standing, colleagues, groups, suspensions};
 use mucura_metadata::buckets_of;
 use mucura_metadata::usage::Consumer;
 use mucura_people::ServiceError;
@@ -50,8 +51,10 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<ReinstateOwnShare>(),
     Route::to::<PreviewOwnShare>(),
     Route::to::<ChangeOwnLink>(),
+    Route::to::<GetOwnLink>(),
     Route::to::<FindColleagues>(),
     Route::to::<ListGroupShares>(),
+    Route::to::<ListGroupManagers>(),
 ];
 
 impl Handler for GetOwnUsage {
@@ -289,6 +292,24 @@ impl Handler for ChangeOwnLink {
         let id = self.id.trim().to_owned();
         console.service.change_link(caller.clone(), id.clone(), self.lifetime_s, self.password).await?;
         made(console, caller, id).await
+    }
+}
+
+impl Handler for GetOwnLink {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<LinkCreated, ServiceError> {
+        let id = self.id.trim().to_owned();
+        let (asking, wanted) = (caller.clone(), id.clone());
+        let secret = console.service.read(move |accounts| links::secret(accounts, &asking, &wanted)).await?;
+        let link = made(console, caller, id).await?;
+        Ok(LinkCreated { url: link::url(&console.config.url, &secret, &link.path), link })
+    }
+}
+
+impl Handler for ListGroupManagers {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<GroupManagers, ServiceError> {
+        let read =
+            console.service.read(move |accounts| groups::managers(accounts, &caller.principal, &self.group));
+        Ok(GroupManagers { managers: read.await? })
     }
 }
 

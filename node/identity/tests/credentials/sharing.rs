@@ -286,6 +286,27 @@ fn an_extended_link_keeps_its_count_and_does_not_outlast_a_revocation_by_another
 }
 
 #[test]
+fn the_secret_of_a_link_stays_at_its_site_until_any_site_revokes_the_link() {
+    let ([mut lyon, mut beijing], ada) = linked_sites();
+    let (here, there) = (lyon.person(&ada).into(), beijing.person(&ada).into());
+    let (id, secret) = lyon.change(|plan| links::create(plan, &here, &whole_bucket(None), None)).unwrap();
+    let secrets_after_cleanup = |site: &mut Site| {
+        site.change(|plan| cleanup::page(plan, None, &BTreeSet::new())).unwrap();
+        mucura_metadata::accounts::entries_of(site.accounts().view, ada.user, Kind::LinkSecret).unwrap().len()
+    };
+    exchange(&mut lyon, &mut beijing);
+    assert_eq!([&mut lyon, &mut beijing].map(secrets_after_cleanup), [1, 0]);
+    assert_eq!(links::secret(&lyon.accounts(), &here, &id).unwrap(), secret);
+    assert!(
+        links::secret(&beijing.accounts(), &there, &id).unwrap_err().to_string().contains("another site")
+    );
+
+    beijing.change(|plan| shares::revoke(plan, shares::of_owner(plan, ada.user)?, &id)).unwrap();
+    exchange(&mut lyon, &mut beijing);
+    assert_eq!(secrets_after_cleanup(&mut lyon), 0);
+}
+
+#[test]
 fn a_link_whose_folder_was_deleted_elsewhere_does_not_return_through_an_extension() {
     let ([mut lyon, mut beijing], ada) = linked_sites();
     let person = lyon.person(&ada).into();

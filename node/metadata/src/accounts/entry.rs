@@ -133,6 +133,8 @@ kinds! {
     LapseWarning = 46, Local, false;
     /// The version vector of another entry, named by its kind and a hash of its name. It is sent only along with that entry.
     History = 47, Local, false;
+    /// Named like its link. The entry's secret is the link's secret, which its maker may ask for again.
+    LinkSecret = 48, Local, false;
 }
 
 impl Kind {

@@ -95,6 +95,7 @@ pub enum Value {
     /// Somebody has disabled the key itself, so it stays disabled when its account is resumed.
     DisabledPlainKey,
     History(History),
+    LinkSecret,
 }
 
 impl Value {
@@ -147,6 +148,7 @@ impl Value {
             Self::ComputerDeletions(_) | Self::ScopedDeletions(_) => Kind::ComputerDeletions,
             Self::LapseWarning(_) => Kind::LapseWarning,
             Self::History(_) => Kind::History,
+            Self::LinkSecret => Kind::LinkSecret,
         }
     }
 }

@@ -212,6 +212,29 @@ async fn a_renamed_link_keeps_its_url_while_its_end_and_password_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn only_the_maker_of_a_link_gets_its_url_again_and_only_while_he_could_make_it() {
+    let site = Site::start().await;
+    let (alice, bob) = (User::invite(&site, "alice").await, User::invite(&site, "bob").await);
+    site.admin("CreateGroup", json!({ "name": "juno", "manager": "alice", "replicate": false })).await;
+    let set_role =
+        |role| alice.call("SetManagedMember", json!({ "group": "juno", "user": "bob", "role": role }));
+    set_role("manager").await;
+    alice.client.put("/group-juno/plots/mass", "91").await;
+    let url = bob.link("group-juno", "plots/").await;
+    let link = json!({ "id": bob.call("ListOwnShares", json!({})).await["given"][0]["id"] });
+    alice.client.move_to("/group-juno/plots/", "/group-juno/figures/").await.expect(201);
+
+    assert_eq!(bob.call("GetOwnLink", link.clone()).await["url"], url);
+    alice.try_call("GetOwnLink", link.clone()).await.expect(403);
+    set_role("writer").await;
+    bob.try_call("GetOwnLink", link.clone()).await.expect(403);
+    assert_eq!(bob.call("ListGroupManagers", json!({ "group": "juno" })).await["managers"], json!(["alice"]));
+    set_role("manager").await;
+    alice.call("RevokeOwnShare", link.clone()).await;
+    bob.try_call("GetOwnLink", link).await.expect(404);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_browser_gets_a_page_in_its_language_for_each_failure_and_a_program_gets_the_file() {
     let site = Site::start().await;
     let alice = User::invite(&site, "alice").await;
