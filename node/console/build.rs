@@ -9,6 +9,8 @@ use std::{env, fs, io};
 
 const SOURCES: [&str; 7] =
     ["package.json", "package-lock.json", ".npmrc", "tsconfig.json", "absent", "src", "tools"];
+/// The operators' screens show these pages of the manual.
+const RUNBOOKS: &str = "../../docs/runbooks";
 /// On a closed network, npm must give up soon.
 const INSTALL: [&str; 5] =
     ["ci", "--omit=dev", "--ignore-scripts", "--fetch-retries=1", "--fetch-retry-mintimeout=2000"];
@@ -18,6 +20,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for source in SOURCES {
         println!("cargo::rerun-if-changed=web/{source}");
     }
+    println!("cargo::rerun-if-changed={RUNBOOKS}");
     let out = PathBuf::from(env::var("OUT_DIR")?);
     let mode = env::var("MUCURA_CONSOLE").unwrap_or_default();
     let bundled = match mode.as_str() {
@@ -48,6 +51,7 @@ fn bundle(work: &Path) -> Result<String, String> {
     for source in SOURCES {
         copy(&Path::new("web").join(source), &work.join(source)).map_err(failed)?;
     }
+    copy(Path::new(RUNBOOKS), &work.join("runbooks")).map_err(failed)?;
     let (lock, installed) = (work.join("package-lock.json"), work.join("node_modules/installed-lock.json"));
     if fs::read(&lock).ok() != fs::read(&installed).ok() {
         npm(work, &INSTALL)?;

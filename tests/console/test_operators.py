@@ -5,7 +5,7 @@ import re
 from playwright.sync_api import expect
 
 from harness.clients import boto3_client
-from harness.console import WEB, confirm, forget_session, press, sign_in_with_key
+from harness.console import WEB, accessibility_violations, confirm, forget_session, press, sign_in_with_key
 from harness.console_calls import admin_calls, calls_without_screen
 from harness.researcher import unique
 from harness.tiering import BACKEND_FAILS, DirectoryBackend, settle
@@ -73,6 +73,9 @@ def test_an_operator_can_sign_in_and_see_why_when_the_site_has_no_quorum(new_dem
     sign_in_with_key(page, demo)
     expect(page.get_by_role("region", name="Health")).to_have_class(re.compile("is-bad"), timeout=90_000)
     expect(page.get_by_role("region", name="Needs your attention")).to_contain_text("node2 is down")
+    page.get_by_role("listitem").filter(has_text="node2 is down").get_by_role("link", name="Runbook").click()
+    expect(page.get_by_role("article").get_by_role("heading", name="Symptom")).to_be_visible()
+    assert accessibility_violations(page) == []
 
 
 def test_a_class_is_placed_on_a_back_end_whose_outage_needs_attention(new_demo, new_page, folder):

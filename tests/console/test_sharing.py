@@ -1,6 +1,8 @@
 """Shares, links, drop boxes, keys and groups in Chromium, also as their visitors see them."""
 
 import json
+import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ClientError
@@ -8,6 +10,7 @@ from playwright.sync_api import expect
 
 from harness.console import (
     accessibility_violations,
+    begin,
     choose,
     confirm,
     copied,
@@ -65,8 +68,25 @@ def test_a_visitor_opens_a_link_with_its_password_and_downloads_the_folder(ada, 
     assert accessibility_violations(visitor) == []
 
     page.get_by_role("link", name="Shared by me").click()
+    begin(page, "Copy link", on="plots")
+    url = copied(result, "Link")
+    expect(page.get_by_role("dialog")).to_contain_text(url)
+    confirm(page, "Close")
+    assert ada.run("share", "url", ada.json("share", "list")["given"][0]["id"]).strip() == url
     perform(page, "Stop sharing", on="plots")
     assert visitor.reload().status in (403, 404)
+
+
+def test_a_linked_folder_of_several_pages_is_sorted_as_a_whole(ada, new_page):
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda number: store(ada, {f"runs/é/run{number}": b""}), range(1, 1011)))
+    visitor = new_page()
+    # The first page that the site sends lacks run99.
+    visitor.goto(ada.json("share", "link", f"{ada.bucket}/runs")["url"] + "é/")
+    names = visitor.get_by_role("link", name=re.compile("^run"))
+    expect(names).to_have_text([f"run{number}" for number in range(1, 101)])
+    expect(visitor.get_by_role("button", name="Show more (910 left)")).to_be_visible()
+    expect(visitor.get_by_role("link", name="Next page")).to_have_count(0)
 
 
 def test_the_visitor_of_a_drop_box_sends_a_file_and_can_do_nothing_else(ada, new_page, folder):
@@ -129,6 +149,12 @@ def test_a_manager_gives_a_group_a_space_and_a_member_who_sees_its_links_once_he
     ada.demo.ctl().run("group", "add", group, bob.name, "--role", "writer")
     bob.page.reload()
     expect(line_of(bob.page, "plots")).to_contain_text("Public link")
+    from_menu(bob.page, "plots", "Share")
+    expect(bob.page.get_by_role("dialog")).to_contain_text(f"can share its files. Ask {ada.name}.")
+
+    page.goto(f"{ada.console}/files/{group}-raw/")
+    page.get_by_role("link", name="Members").click()
+    expect(page.get_by_role("region", name=f"Group {group}")).to_contain_text(bob.name)
 
 
 def test_revoking_everything_ends_the_session_and_all_credentials(ada):

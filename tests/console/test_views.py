@@ -151,6 +151,18 @@ def test_a_folder_is_created_opened_and_deleted_with_the_keyboard_alone(ada):
     assert stored(ada) == {"plots/": b"", "plots/mass": b"91"}
 
 
+def test_a_phone_shows_the_date_of_a_file_below_its_name(ada):
+    store(ada, {"notes.txt": b"text"})
+    ada.page.set_viewport_size({"width": 375, "height": 700})
+    ada.page.reload()
+    name, date = (
+        ada.page.get_by_role("link", name="notes.txt"),
+        ada.page.get_by_role("gridcell", name=re.compile(r"\d:\d\d")),
+    )
+    expect(date).to_be_in_viewport(ratio=1)
+    assert date.bounding_box()["y"] > name.bounding_box()["y"] + 10
+
+
 def test_the_menu_of_a_phone_opens_and_the_theme_is_remembered(ada):
     page = ada.page
     page.set_viewport_size({"width": 375, "height": 700})

@@ -4,7 +4,6 @@ import { type ComponentType, lazy, type ReactNode, Suspense, useEffect, useSyncE
 import { Redirect } from "wouter";
 import { usePathname } from "wouter/use-browser-location";
 import { ComputerNotices, Computers } from "./account/Computers";
-import { Keys } from "./account/Keys";
 import { Folder } from "./files/Folder";
 import { parsePath } from "./files/paths";
 import { OperationNotices } from "./files/planned";
@@ -14,7 +13,6 @@ import { Navigation } from "./Navigation";
 import { languageChanges } from "./preferences";
 import { isRoot, session, signIn } from "./session";
 import { NewShares } from "./sharing/NewShares";
-import { GivenShares, ReceivedShares } from "./sharing/Shares";
 import { SuspensionNotice } from "./sharing/Suspended";
 import { useStore } from "./store";
 import { t } from "./text/language";
@@ -27,6 +25,9 @@ import { Tray, UnsentNotices } from "./uploads/Tray";
 const Account = lazy(async () => ({ default: (await import("./lazyViews")).Account }));
 const Activity = lazy(async () => ({ default: (await import("./lazyViews")).Activity }));
 const Connect = lazy(async () => ({ default: (await import("./lazyViews")).Connect }));
+const GivenShares = lazy(async () => ({ default: (await import("./lazyViews")).GivenShares }));
+const Keys = lazy(async () => ({ default: (await import("./lazyViews")).Keys }));
+const ReceivedShares = lazy(async () => ({ default: (await import("./lazyViews")).ReceivedShares }));
 const Trash = lazy(async () => ({ default: (await import("./lazyViews")).Trash }));
 const Operate = lazy(() => import("./operate/Operate"));
 

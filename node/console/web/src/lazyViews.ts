@@ -2,5 +2,7 @@
 
 export { Account } from "./account/Account";
 export { Connect } from "./account/Connect";
+export { Keys } from "./account/Keys";
 export { Activity } from "./history/Activity";
 export { Trash } from "./history/Trash";
+export { GivenShares, ReceivedShares } from "./sharing/Shares";

@@ -4,7 +4,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { gzipSync } from "node:zlib";
-import { type BuildOptions, build, type Metafile } from "esbuild";
+import { type BuildOptions, build, type Metafile, type Plugin } from "esbuild";
 
 /** JSROOT imports these only outside a browser. */
 const NODE_ONLY = ["@oneidentity/zstd-js", "@resvg/resvg-js", "canvas", "jsdom", "mathjax", "three", "tmp", "xhr2"];
@@ -22,6 +22,17 @@ const SHARED = {
   metafile: true,
   logLevel: "error",
 } as const satisfies BuildOptions;
+
+/** Provides the module `runbooks`, from the pages that `build.rs` has copied here. */
+const runbooks: Plugin = {
+  name: "runbooks",
+  setup: ({ onResolve, onLoad }) => {
+    const page = (file: string): string[] => [basename(file, ".md"), readFileSync(`runbooks/${file}`, "utf8")];
+    const contents = JSON.stringify(Object.fromEntries(readdirSync("runbooks").sort().map(page)));
+    onResolve({ filter: /^runbooks$/ }, ({ path }) => ({ path, namespace: "manual" }));
+    onLoad({ filter: /./, namespace: "manual" }, () => ({ contents, loader: "json" }));
+  },
+};
 
 function licences(metafiles: Metafile[]): string {
   const folders = new Set<string>();
@@ -55,6 +66,7 @@ const application = await build({
     "viewer-styles": "src/styles/viewer.css",
   },
   splitting: true,
+  plugins: [runbooks],
   loader: { ".woff2": "file" },
   external: [...NODE_ONLY, "fs", "gl", "zlib"],
   define: {

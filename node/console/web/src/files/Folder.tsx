@@ -2,11 +2,12 @@
 
 import { type ReactNode, useMemo, useState } from "react";
 import { Button, Menu, MenuItem, MenuTrigger, Popover } from "react-aria-components";
+import { Link } from "wouter";
 import { navigate } from "wouter/use-browser-location";
 import { ENTRIES_MAX } from "../api/listing";
 import type { Place } from "../api/s3";
 import { session } from "../session";
-import { sharing } from "../sharing/actions";
+import { askingManagers, sharing } from "../sharing/actions";
 import { list } from "../text/format";
 import { t } from "../text/language";
 import { ActionButton, ActionMenu, openAction } from "../ui/actions";
@@ -115,7 +116,7 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
           <Details
             key={current}
             place={{ ...folder, key: current }}
-            actions={actionsOn(opened, folder, { ...permissions, mayManage: false }, space)}
+            actions={actionsOn(opened, folder, { mayWrite: permissions.mayWrite, mayManage: false }, space)}
           />
         )}
       </div>
@@ -160,7 +161,9 @@ function Tools({ folder, space, listing, elsewhere, selection, permissions, send
   const [chosen, total] = [selection.entries, listing.entries.length];
   const isWhole = chosen.length === 0 || (chosen.length === total && !search && !listing.query.hasNextPage);
   const zip = zipUrl(folder, isWhole ? [] : chosen.map(({ key }) => key));
-  const { mayWrite, mayManage } = listing.query.data ? permissions : { mayWrite: false, mayManage: false };
+  const { mayWrite, mayManage, group }: Permissions = listing.query.data
+    ? permissions
+    : { mayWrite: false, mayManage: false };
   return (
     <div className="row tools">
       {chosen.length === 0 && mayWrite && (
@@ -182,6 +185,14 @@ function Tools({ folder, space, listing, elsewhere, selection, permissions, send
       )}
       {chosen.length === 0 && mayManage && (
         <ActionButton className="" icon="people" action={sharing(folder, t("Share folder"))} />
+      )}
+      {chosen.length === 0 && !mayManage && group && (
+        <ActionButton className="" icon="people" action={askingManagers(group, t("Share folder"))} />
+      )}
+      {chosen.length === 0 && folder.key === "" && mayManage && group && (
+        <Link className="button" href="/account">
+          {t("Members")}
+        </Link>
       )}
       {(search ? chosen.length : total) > 0 &&
         (zip.length <= URL_CHARS_MAX ? (

@@ -44,6 +44,8 @@ export function useSpaces(): UseQueryResult<Space[]> {
 export interface Permissions {
   mayWrite: boolean;
   mayManage: boolean;
+  /** The group that owns the space, if the person is a member of it. */
+  group?: string;
 }
 
 /** What to tell a person who has no space at this site. A visitor may have some at their home site. */
@@ -65,7 +67,11 @@ export function usePermissions({ bucket, key }: Place): Permissions {
   const shares = useOwn("ListOwnShares").data?.received.filter((share) => share.bucket === bucket) ?? [];
   const mayManage = isRoot() || space?.isOwn === true || role === "manager";
   const isWritableShare = shares.some((share) => share.access === "write" && covers(share, { bucket, key }));
-  return { mayManage, mayWrite: mayManage || role === "writer" || isWritableShare || (!space && shares.length === 0) };
+  return {
+    group: role && (space?.owner ?? undefined),
+    mayManage,
+    mayWrite: mayManage || role === "writer" || isWritableShare || (!space && shares.length === 0),
+  };
 }
 
 export function SpaceChoice({ bucket, onChange }: { bucket: string; onChange: (bucket: string) => void }): ReactNode {

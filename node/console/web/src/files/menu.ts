@@ -2,7 +2,7 @@
 
 import { type Place, s3Url } from "../api/s3";
 import { session } from "../session";
-import { sharing } from "../sharing/actions";
+import { askingManagers, sharing } from "../sharing/actions";
 import { t } from "../text/language";
 import type { Action, Shortcut } from "../ui/actions";
 import { deletion, type Selection } from "./actions";
@@ -13,13 +13,14 @@ import type { Permissions, Space } from "./Spaces";
 export function actionsOn(
   selection: Selection,
   folder: Place,
-  { mayWrite, mayManage }: Permissions,
+  { mayWrite, mayManage, group }: Permissions,
   space?: Space,
 ): Action[] {
   const [first, second] = selection.entries;
   if (!first) return [];
   const actions = [
     mayManage && !second && sharing({ ...folder, key: first.key }),
+    !mayManage && !second && group !== undefined && askingManagers(group),
     copying(selection, mayWrite || !session.home ? folder : { bucket: session.home, key: "" }),
     mayWrite && moving(selection, folder),
     mayWrite && !second && renaming(selection),

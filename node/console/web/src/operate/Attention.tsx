@@ -160,7 +160,13 @@ export function Attention({ status }: { status: SiteStatus }): ReactNode {
             <div className="grow">
               {item.title.replaceAll("`", "")}
               <small>
-                {[item.detail, item.runbook && `docs/runbooks/${item.runbook}.md`].filter(Boolean).join(" · ")}
+                {item.detail}
+                {item.detail && item.runbook && " · "}
+                {item.runbook && (
+                  <Link className="runbook-link" href={`/operate/runbooks/${item.runbook}`}>
+                    {t("Runbook")}
+                  </Link>
+                )}
               </small>
             </div>
             {"action" in item ? (

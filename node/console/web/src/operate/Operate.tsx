@@ -11,6 +11,7 @@ import { Explain } from "./Explain";
 import { Jobs } from "./Jobs";
 import { Nodes } from "./Nodes";
 import { Overview } from "./Overview";
+import { Runbook } from "./Runbook";
 import { Settings } from "./Settings";
 import { SiteKeys } from "./SiteKeys";
 import { Sites } from "./Sites";
@@ -37,6 +38,8 @@ const SCREENS: Record<string, () => ReactNode> = {
 export default function Operate({ path }: { path: string }): ReactNode {
   const Screen = SCREENS[path.replace(/\/$/, "")];
   if (Screen) return <Screen />;
+  const runbook = /^\/operate\/runbooks\/(.+)/.exec(path)?.[1];
+  if (runbook) return <Runbook name={runbook} />;
   return (
     <Page title={t("Not found")}>
       <Empty icon="search" title={t("There is no such page.")} />

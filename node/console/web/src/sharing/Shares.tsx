@@ -16,7 +16,7 @@ import { Icon, Status } from "../ui/Icon";
 import { Card, Page, useParameter } from "../ui/Page";
 import { Loaded, Notice } from "../ui/States";
 import { type Column, Table } from "../ui/Table";
-import { accessOf, audienceOf, linkChange, newDropBox, placeOf, revocation } from "./actions";
+import { accessOf, audienceOf, linkChange, linkCopy, newDropBox, placeOf, revocation } from "./actions";
 import { markAsSeen } from "./NewShares";
 import { SuspendedShares } from "./Suspended";
 
@@ -111,7 +111,7 @@ export function GivenShares(): ReactNode {
       ? ` · ${t("opened {done, number} of {total, number} times", { done: share.openings ?? 0, total: share.openings_max })}`
       : "");
   const actions = (share: Share): ReactNode => (
-    <ActionMenu name={placeName(placeOf(share))} actions={[linkChange(share), revocation(share)]} />
+    <ActionMenu name={placeName(placeOf(share))} actions={[linkCopy(share), linkChange(share), revocation(share)]} />
   );
   return (
     <Page title={t("Shared by me")}>

@@ -8,7 +8,7 @@ import type { Place } from "../api/s3";
 import { placeName, spaceName } from "../files/names";
 import { isFolder } from "../files/paths";
 import { session, signIn } from "../session";
-import { parseSize, shortTime } from "../text/format";
+import { list, parseSize, shortTime } from "../text/format";
 import { t } from "../text/language";
 import { type Action, ActionMenu, type Field, type Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -50,7 +50,7 @@ export function Access({ place }: { place: Place }): ReactNode {
               {accessOf(share)}
               {share.expires && ` · ${t("until {date}", { date: shortTime(share.expires) })}`}
             </span>
-            <ActionMenu name={audienceOf(share)} actions={[linkChange(share), revocation(share)]} />
+            <ActionMenu name={audienceOf(share)} actions={[linkCopy(share), linkChange(share), revocation(share)]} />
           </li>
         ))}
       </ul>
@@ -126,12 +126,27 @@ function linkOptions(values: Values): LinkOptions {
 }
 
 function NewLink({ created }: { created: LinkCreated }): ReactNode {
-  return (
-    <>
-      <p>{t("Copy the link now. It is not shown again.")}</p>
-      <Copy label={t("Link")} text={created.url} />
-    </>
-  );
+  return <Copy label={t("Link")} text={created.url} />;
+}
+
+/** The site gives the URL only to the person who made the link. */
+export function linkCopy({ id, recipient, maker }: Share): Action | false {
+  const run = async (): Promise<ReactNode> => <NewLink created={await own("GetOwnLink", { id })} />;
+  return !recipient && maker === session.user && { label: t("Copy link"), isImmediate: true, run };
+}
+
+/** Takes the place of `sharing` for the readers and writers of a group. */
+export function askingManagers(group: string, label: string = t("Share")): Action {
+  const run = async (): Promise<ReactNode> => {
+    const { managers } = await own("ListGroupManagers", { group });
+    return (
+      <p>
+        {t("Only the managers of {name} can share its files.", { name: group })}{" "}
+        {managers.length > 0 ? t("Ask {name}.", { name: list(managers) }) : t("Ask an operator who they are.")}
+      </p>
+    );
+  };
+  return { label, isImmediate: true, run };
 }
 
 export function sharing(place: Place, label: string = t("Share")): Action {

@@ -1,6 +1,7 @@
 // The texts that only operators see: English, then French and Chinese.
 
 export const forOperators = {
+  Runbook: ["Procédure (en anglais)", "处理手册（英文）"],
   "A link was sent to {name}.": ["Un lien a été envoyé à {name}.", "链接已发送至 {name}。"],
   "A rewrap encrypts the data keys of all objects with the active key, so that old keys can be removed.": [
     "Le rechiffrement chiffre les clés de données de tous les objets avec la clé active, pour pouvoir retirer les anciennes.",

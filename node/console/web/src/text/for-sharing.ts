@@ -7,6 +7,13 @@ export const forSharing = {
   "Files and folders": ["Fichiers et dossiers", "文件和文件夹"],
   "From {name}": ["De {name}", "来自 {name}"],
   "New password": ["Nouveau mot de passe", "新密码"],
+  "Ask an operator who they are.": ["Demandez à un opérateur qui ils sont.", "请向运维人员询问组管理员是谁。"],
+  "Ask {name}.": ["Adressez-vous à {name}.", "请联系 {name}。"],
+  "Copy link": ["Copier le lien", "复制链接"],
+  "Only the managers of {name} can share its files.": [
+    "Seuls les responsables de {name} peuvent partager ses fichiers.",
+    "只有 {name} 的组管理员可以共享其文件。",
+  ],
   "Next page": ["Page suivante", "下一页"],
   "Nobody has shared anything with you yet.": [
     "Personne n’a encore rien partagé avec vous.",

@@ -106,10 +106,6 @@ export const forUsers = {
   Copied: ["Copié", "已复制"],
   Copies: ["Copies", "副本"],
   Copy: ["Copier", "复制"],
-  "Copy the link now. It is not shown again.": [
-    "Copiez le lien maintenant. Il ne sera plus affiché.",
-    "请立即复制链接，之后将不再显示。",
-  ],
   "Counting…": ["Calcul…", "正在统计…"],
   "Create a key": ["Créer une clé", "创建密钥"],
   "Create the profile mucura, which the AWS SDKs read too": [

@@ -1,14 +1,14 @@
 // The folder or the file that a link leads to.
 
-import type { ReactNode } from "react";
-import type { ListedFile } from "../api/listing";
+import { type ReactNode, useEffect, useState } from "react";
+import { ENTRIES_MAX, type ListedFile, listPage } from "../api/listing";
 import { iconOf } from "../files/kinds";
 import { Viewer } from "../files/Preview";
 import { baseName, isFolder, parentOf } from "../files/paths";
 import { nameOrder, shortTime, size, visible } from "../text/format";
 import { t } from "../text/language";
 import { Icon } from "../ui/Icon";
-import { Empty } from "../ui/States";
+import { Empty, Loading } from "../ui/States";
 import { Table } from "../ui/Table";
 import { type FileView, type FolderView, urlOf, type Visit } from "./visit";
 
@@ -47,7 +47,26 @@ export function LinkedFile({ visit, view: { file, download } }: { visit: Visit; 
   );
 }
 
+/** Adds the further pages of a folder, because only the whole list can be sorted. `next` is set if some are left. */
+async function withFurtherPages({ bucket, prefix, rest }: Visit, first: FolderView): Promise<FolderView> {
+  const [key, view] = [prefix + rest, structuredClone(first)];
+  while (view.next !== null && view.folders.length + view.files.length < ENTRIES_MAX) {
+    const page = await listPage({ bucket, key }, "folder", { marker: key + view.next }).catch(() => undefined);
+    if (!page) break;
+    view.folders.push(...page.folders);
+    view.files.push(...page.files);
+    view.next = page.next?.slice(key.length) ?? null;
+  }
+  return view;
+}
+
 export function LinkedFolder({ visit, view }: { visit: Visit; view: FolderView }): ReactNode {
+  const [whole, setWhole] = useState(view.next === null ? view : undefined);
+  useEffect(() => void withFurtherPages(visit, view).then(setWhole), [visit, view]);
+  return whole ? <FolderTable visit={visit} view={whole} /> : <Loading />;
+}
+
+function FolderTable({ visit, view }: { visit: Visit; view: FolderView }): ReactNode {
   const [order, here] = [nameOrder(), urlOf(visit, visit.rest)];
   const entries: Array<{ key: string; file?: ListedFile }> = [
     ...view.folders.toSorted(order).map((key) => ({ key })),
