@@ -1,12 +1,14 @@
 //! Dials other nodes when a connection to them is needed.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use mucura_types::{Backoff, NodeId};
 use quinn::{Connection, ConnectionError};
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{debug, warn};
 
 use crate::admission::{check_peer, peer_certificate};
@@ -20,6 +22,9 @@ use crate::identity::{NodeCertificate, NodeName, dns_name};
 use crate::link::{Attempt, Link, NextStep};
 use crate::notices::Notice;
 use crate::shared::Shared;
+
+/// The next address of a name is dialled after this part of the timeout, so that the last still has half of it.
+const DELAYS_PER_TIMEOUT: u32 = 16;
 
 /// Returns the connection to a peer, and dials if there is none.
 pub(crate) async fn connection(
@@ -50,8 +55,12 @@ pub(crate) async fn connection(
 /// connection in the table until it ends.
 async fn run(shared: Arc<Shared>, peer: Arc<Peer>, kind: Kind, lane: u8, outcome: watch::Sender<Attempt>) {
     let link = peer.link(kind, lane);
-    let attempt = timeout(shared.limits.connect_timeout, dial(&shared, &peer, link)).await;
-    let timed_out = || CallError::Unreachable { reason: "connecting timed out".to_owned() };
+    let addresses = peer.info.addr.map(|addr| shared.resolver.with_alternatives(addr)).unwrap_or_default();
+    let attempt = timeout(shared.limits.connect_timeout, dial(&shared, &peer, link, &addresses)).await;
+    let timed_out = || {
+        let tried = Vec::from_iter(addresses.iter().map(ToString::to_string)).join(" and ");
+        CallError::Unreachable { reason: format!("connecting to {tried} timed out") }
+    };
     match attempt.unwrap_or_else(|_| Err(timed_out())) {
         Err(error) => {
             match &error {
@@ -102,21 +111,42 @@ async fn wait_until_closed(
     }
 }
 
+/// Takes the first address that responds. Each begins a little after the one before it, as in RFC 8305.
+async fn connect(shared: &Shared, peer: &Peer, addresses: &[SocketAddr]) -> Result<Connection, CallError> {
+    let NodeName { site, node } = shared.name_of(peer.node);
+    let name = dns_name(site, node);
+    let attempt = async |(number, &addr): (u32, &SocketAddr)| {
+        if number > 0 {
+            sleep(shared.limits.connect_timeout / DELAYS_PER_TIMEOUT * number).await;
+        }
+        let connecting = shared
+            .endpoint_for(addr)
+            .connect_with(shared.client_config(addr), addr, &name)
+            .map_err(|e| CallError::Unreachable { reason: e.to_string() })?;
+        connecting.await.map_err(|e| connect_error(&e))
+    };
+    let mut attempts = FuturesUnordered::new();
+    for numbered in (0..).zip(addresses) {
+        attempts.push(attempt(numbered));
+    }
+    let mut last = CallError::Unreachable { reason: "its host name does not resolve".to_owned() };
+    while let Some(result) = attempts.next().await {
+        match result {
+            Err(error @ CallError::Unreachable { .. }) => last = error,
+            // A refusal tells more than the timeout of another address would.
+            result => return result,
+        }
+    }
+    Err(last)
+}
+
 async fn dial(
     shared: &Shared,
     peer: &Peer,
     link: &Link,
+    addresses: &[SocketAddr],
 ) -> Result<(Connection, NodeCertificate, Welcome), CallError> {
-    let unknown = || CallError::Unreachable { reason: "its host name does not resolve".to_owned() };
-    let addr = peer.info.addr.ok_or_else(unknown)?;
-    let config = shared.client_config(addr);
-    let NodeName { site, node } = shared.name_of(peer.node);
-    let name = dns_name(site, node);
-    let connecting = shared
-        .endpoint_for(addr)
-        .connect_with(config, addr, &name)
-        .map_err(|e| CallError::Unreachable { reason: e.to_string() })?;
-    let connection = connecting.await.map_err(|e| connect_error(&e))?;
+    let connection = connect(shared, peer, addresses).await?;
     match exchange_hello(shared, peer, link, &connection).await {
         Ok((certificate, welcome)) => Ok((connection, certificate, welcome)),
         // The code with which the acceptor closed the connection tells more

@@ -122,6 +122,11 @@ impl Mesh {
         Box::pin(self.shared().resolver.resolve(host_and_port))
     }
 
+    /// An address from [`Mesh::resolve`], and then the others of its name that this mesh can dial.
+    pub fn with_alternatives(&self, address: SocketAddr) -> Vec<SocketAddr> {
+        self.shared().resolver.with_alternatives(address)
+    }
+
     /// The names for which the last call of [`Mesh::resolve`] got no address from DNS, each with the reason.
     pub fn unresolved_names(&self) -> BTreeMap<String, String> {
         self.shared().resolver.failures()

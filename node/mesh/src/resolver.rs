@@ -16,6 +16,8 @@ use crate::socket::SocketFactory;
 const REFRESH_TIMEOUT: Duration = Duration::from_millis(200);
 /// The same for a name whose address is not known yet.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(3);
+/// The most addresses of one name that are dialled.
+const ADDRESSES_MAX: usize = 8;
 
 pub(crate) struct Resolver {
     sockets: SocketFactory,
@@ -28,6 +30,8 @@ pub(crate) struct Resolver {
 struct Name {
     /// The last good address.
     address: Option<SocketAddr>,
+    /// The other addresses of the last good lookup that the socket can dial.
+    others: Vec<SocketAddr>,
     /// Why the last lookup gave no address.
     failure: Option<String>,
     /// A lookup blocks a thread for as long as the resolver is away, so only one runs for each name.
@@ -59,6 +63,15 @@ impl Resolver {
         name.borrow().address
     }
 
+    /// This address, and then the others of the name that was resolved to it.
+    pub(crate) fn with_alternatives(&self, address: SocketAddr) -> Vec<SocketAddr> {
+        let others = |name: &watch::Sender<Name>| {
+            let name = name.borrow();
+            (name.address == Some(address)).then(|| name.others.clone())
+        };
+        [address].into_iter().chain(self.names().values().find_map(others).unwrap_or_default()).collect()
+    }
+
     /// The names whose last lookup has failed, each with the reason.
     pub(crate) fn failures(&self) -> BTreeMap<String, String> {
         let failure = |(text, name): (&String, &watch::Sender<Name>)| {
@@ -77,7 +90,11 @@ impl Name {
         self.is_looked_up = false;
         let chosen = found.map_err(|error| error.to_string()).and_then(|found| {
             let family = if local.is_ipv4() { "IPv4" } else { "IPv6" };
-            choose(local, self.address, &found).ok_or_else(|| format!("it has no {family} address"))
+            let chosen =
+                choose(local, self.address, &found).ok_or_else(|| format!("it has no {family} address"))?;
+            let is_other = |other: &SocketAddr| *other != chosen && choose(local, None, &[*other]).is_some();
+            self.others = found.into_iter().filter(is_other).take(ADDRESSES_MAX - 1).collect();
+            Ok(chosen)
         });
         match chosen {
             Ok(address) => {
@@ -147,6 +164,16 @@ mod tests {
                 "{found:?}"
             );
             assert_eq!(resolver.failures().contains_key("node2:7400"), fails, "{found:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn the_alternatives_are_the_other_addresses_that_the_socket_can_dial() {
+        for (local, expected) in [("0.0.0.0:7400", &[V4, OTHER_V4][..]), ("[::]:7400", &[V6, V4, OTHER_V4])] {
+            let (resolver, set) = resolver(local);
+            set(&[V4, V6, OTHER_V4]);
+            let all = resolver.with_alternatives(resolver.resolve("node2:7400").await.unwrap());
+            assert_eq!(Vec::from_iter(all.iter().map(ToString::to_string)), expected);
         }
     }
 

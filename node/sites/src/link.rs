@@ -106,14 +106,23 @@ impl Sites {
                     last = CallError::Unreachable { reason: format!("{contact} does not resolve") };
                     continue;
                 };
-                let (runtime, deadline) = (&self.inner().runtime, Instant::now() + ANSWER);
-                match ask(address, ca_fingerprint, request.clone(), runtime, &self.inner().sockets, deadline)
+                for address in self.mesh().with_alternatives(address) {
+                    let (runtime, deadline) = (&self.inner().runtime, Instant::now() + ANSWER);
+                    match ask(
+                        address,
+                        ca_fingerprint,
+                        request.clone(),
+                        runtime,
+                        &self.inner().sockets,
+                        deadline,
+                    )
                     .await
-                {
-                    Ok(answer) => return self.take_link(decode(&answer)?, links).await,
-                    // The site has refused; its other nodes would say the same.
-                    Err(error @ CallError::Refused(_)) => return Err(SitesError::Unreachable(error)),
-                    Err(error) => last = error,
+                    {
+                        Ok(answer) => return self.take_link(decode(&answer)?, links).await,
+                        // The site has refused; its other nodes would say the same.
+                        Err(error @ CallError::Refused(_)) => return Err(SitesError::Unreachable(error)),
+                        Err(error) => last = error,
+                    }
                 }
             }
             Err(SitesError::Unreachable(last))

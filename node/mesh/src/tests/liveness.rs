@@ -128,3 +128,18 @@ async fn a_peer_that_comes_to_us_need_not_be_waited_for() {
     echo(&b, 1).await.unwrap();
     echo(&a, 2).await.unwrap();
 }
+
+#[tokio::test]
+async fn a_peer_is_reached_although_the_first_address_of_its_name_is_silent() {
+    let site = Site::new(1);
+    let (b, _) = site.node(2, |_| {});
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let addresses = [silent.local_addr().unwrap(), b.local_addr().unwrap()];
+    let sockets = SocketFactory::udp().with_names(move |_| Ok(addresses.to_vec()));
+    let a = site.start_on(site.config(1), &sockets).unwrap();
+    know(&b, &[(1, &a)]);
+    let addr = a.resolve("node2:7400").await;
+    assert_eq!(addr, Some(addresses[0]));
+    a.set_peers([(TWO, PeerInfo { addr, store: None, key: None })].into(), anybody());
+    echo(&a, 2).await.unwrap();
+}
