@@ -64,7 +64,7 @@ impl Capabilities {
         Self { bucket, paths: inside.into_iter().map(|(_, path)| path).collect(), others }
     }
 
-    fn in_bucket(&self, bucket: BucketId) -> impl Iterator<Item = &Capability> {
+    pub(crate) fn in_bucket(&self, bucket: BucketId) -> impl Iterator<Item = &Capability> {
         let others = self.others.iter().filter(move |(id, _)| *id == bucket).map(|(_, path)| path);
         self.paths.iter().filter(move |_| self.bucket == bucket).chain(others)
     }

@@ -26,6 +26,7 @@ mod resolve;
 mod rights;
 mod self_service;
 mod share;
+mod way;
 
 pub use canned::expand_canned;
 pub use capability::{Ability, Capabilities, Capability, Intent};
@@ -42,6 +43,7 @@ pub use request_context::{RequestFacts, context_of, set_request_retention, set_r
 pub use resolve::resolve;
 pub use rights::AclOf;
 pub use share::SharedFolder;
+pub use way::{is_on_the_way, leads_to_permitted_path};
 
 pub use crate::policy::{Action, Context, Requester, Resource};
 

@@ -134,6 +134,10 @@ pub fn context_of(
             context.set(key, value);
         }
     }
+    // Only the request that completes a multipart upload can have a condition. Any other write counts as a creation.
+    let prepares_upload = (head.method == Method::POST && sets("uploads") && !sets("uploadId"))
+        || (head.method == Method::PUT && sets("uploadId") && sets("partNumber"));
+    context.set("s3:ObjectCreationOperation", if prepares_upload { "false" } else { "true" });
     // A listing without a prefix counts as one with the empty prefix.
     if head.method == Method::GET && query.get("prefix").is_none() {
         context.set("s3:prefix", "");

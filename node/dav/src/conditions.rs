@@ -1,11 +1,13 @@
-//! Evaluates `If-Match`, `If-None-Match` and `If` for files and folders.
+//! Evaluates `If-Match`, `If-None-Match`, `If-Unmodified-Since` and `If` for files and folders.
 
 use mucura_files::locks::Locks;
-use mucura_files::{Checked, Path, Tested, failed_condition};
+use mucura_files::{Checked, Path, Resource, Tested, failed_condition};
+use mucura_s3::front_end::conditions::dates_of;
 use mucura_s3::front_end::{Call, Failure};
+use mucura_s3_wire::conditions::Dates;
 use mucura_s3_wire::dav::{DavConditions, ResourceState};
 use mucura_s3_wire::request::Address;
-use mucura_s3_wire::{RequestHead, S3Error};
+use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 
 use crate::endpoint::Endpoint;
 use crate::sync;
@@ -26,6 +28,12 @@ pub(crate) async fn check(
     {
         return Err(failed_condition().into());
     }
+    if let Some(since_ms) = conditions.if_unmodified_since_ms.filter(|_| with_http) {
+        // The change must later find what this test has found.
+        if checked.test(call, path).await? != Tested::Missing {
+            Box::pin(check_unmodified(call, path, since_ms)).await?;
+        }
+    }
     for lists in &conditions.resources {
         let named = match &lists.url {
             Some(url) => Box::pin(path_of_url(call, endpoint, url)).await?.ok_or_else(failed_condition)?,
@@ -41,6 +49,21 @@ pub(crate) async fn check(
         }
     }
     if conditions.resources.is_empty() { Ok(checked) } else { Err(failed_condition().into()) }
+}
+
+/// A client may have the date of a file from a listing or from a download.
+async fn check_unmodified(call: &Call<'_>, path: &Path, since_ms: u64) -> Result<(), Failure> {
+    let Resource::File(file) = path.find(call).await? else {
+        return Err(S3Error::header_not_implemented("If-Unmodified-Since").into());
+    };
+    let of_download = dates_of(&file.record);
+    let of_listing = Dates { shown_ms: file.record.mtime().0, ..of_download };
+    match of_download.is_unchanged_since(since_ms) || of_listing.shows(since_ms) {
+        true => Ok(()),
+        false => {
+            Err(S3Error::new(ErrorCode::PreconditionFailed).field("Condition", "If-Unmodified-Since").into())
+        }
+    }
 }
 
 async fn path_of_url(call: &Call<'_>, endpoint: Endpoint, url: &str) -> Result<Option<Path>, Failure> {

@@ -5,6 +5,7 @@ use md5::{Digest as _, Md5};
 use mucura_files::locks::{Change, release};
 use mucura_files::{Files, Path, Resource, Tested, keep_parent, vacate};
 use mucura_metadata::MTIME_METADATA;
+use mucura_s3::front_end::conditions::dates_of;
 use mucura_s3::front_end::{
     Answer, Call, Failure, Payload, Step, Target, delete_and_report, get_object, put_object,
 };
@@ -12,6 +13,7 @@ use mucura_s3_wire::checksum::ContentMd5;
 use mucura_s3_wire::conditions::{EtagMatch, WriteCondition};
 use mucura_s3_wire::dav::{StatedChecksums, stated_mtime};
 use mucura_s3_wire::request::{BodyLen, Operation, OperationName, Request};
+use mucura_s3_wire::time::parse_http_date;
 use mucura_s3_wire::{ErrorCode, S3Error};
 
 use crate::endpoint::Endpoint;
@@ -55,13 +57,21 @@ async fn read_file(
 ) -> Result<Answer, Failure> {
     let object = call.authorise(request.name, Target::key(&path.bucket, &path.key)).await?.object()?;
     let mut headers = HeaderMap::new();
+    let (Operation::GetObject(mut get) | Operation::HeadObject(mut get)) = request.operation else {
+        return Err(ErrorCode::InternalError.into());
+    };
+    let mut dates = dates_of(&object.info.record);
     if endpoint == Endpoint::Sync {
-        describe_download(&object.info.record, &mut headers);
+        dates.shown_ms = describe_download(&object.info.record, &mut headers);
+        // Another content can have the same stated date, so only the ETag resumes a download.
+        get.range.take_if(|_| get.if_range.as_deref().and_then(parse_http_date).is_some());
     }
-    let mut answer = match request.operation {
-        Operation::GetObject(get) => get_object::get(call, object, get).await?,
-        Operation::HeadObject(head) => get_object::head(call, object, head).await?,
-        _ => return Err(ErrorCode::InternalError.into()),
+    get.last_modified_ms = Some(dates.shown_ms);
+    // A later date may be that of a deleted version, and macOS would save its outdated copy back.
+    get.conditions.if_modified_since_ms.take_if(|date_ms| !dates.shows(*date_ms));
+    let mut answer = match request.name {
+        OperationName::HeadObject => get_object::head(call, object, get).await?,
+        _ => get_object::get(call, object, get).await?,
     };
     answer.headers.extend(headers);
     Ok(answer)

@@ -9,7 +9,7 @@ mod multipart;
 
 pub use algorithm::{Checksum, ChecksumHasher};
 pub use body::{BodyBytes, BodyHasher, BodyPlan, Digests};
-pub(crate) use headers::parse_header;
 pub use headers::{BodyChecksum, ContentMd5, ExpectedChecksum};
+pub(crate) use headers::{header_checksums, parse_header};
 pub use md5::{MD5_LANES, Md5};
 pub use multipart::{ObjectChecksum, PartChecksum, append_sums, combine, composite};

@@ -41,6 +41,35 @@ pub fn strip_etag(text: &str) -> &str {
     text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text)
 }
 
+/// The dates against which conditions are evaluated. They differ after a rename, and for a date that a client has stated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Dates {
+    /// What clients get as `Last-Modified`.
+    pub shown_ms: u64,
+    /// When the content came to its name.
+    pub arrived_ms: u64,
+}
+
+impl Dates {
+    /// HTTP dates have no milliseconds.
+    pub fn shows(self, date_ms: u64) -> bool {
+        self.shown_ms / 1_000 == date_ms / 1_000
+    }
+
+    /// A date between the two may be that of another content, which had the name before.
+    pub fn is_unchanged_since(self, date_ms: u64) -> bool {
+        self.shows(date_ms) || date_ms / 1_000 > self.arrived_ms / 1_000
+    }
+}
+
+/// Whether the value of `If-Range` is the ETag or the date of this object. A weak tag never is (RFC 9110, section 13.1.5).
+pub fn if_range_holds(value: &str, etag: &str, dates: Dates) -> bool {
+    match parse_http_date(value) {
+        Some(date_ms) => dates.shows(date_ms),
+        None => !value.starts_with("W/") && strip_etag(value) == etag,
+    }
+}
+
 /// The conditions of a read, or of a copy on its source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReadConditions {
@@ -67,18 +96,20 @@ impl ReadConditions {
 
     /// Evaluates the conditions for an object, whose `etag` is without quotes. If it must not be sent, the
     /// error is `NotModified` (304) or `PreconditionFailed` (412).
-    pub fn check(&self, etag: &str, last_modified_ms: u64) -> Result<(), S3Error> {
-        // HTTP dates have no milliseconds, so those of the object must not make it look newer.
-        let modified_ms = last_modified_ms / 1_000 * 1_000;
+    pub fn check(&self, etag: &str, dates: Dates) -> Result<(), S3Error> {
         match (&self.if_match, self.if_unmodified_since_ms) {
             (Some(tags), _) if !tags.matches(etag) => return Err(failed("If-Match")),
             // If the request has `If-Match`, `If-Unmodified-Since` is ignored (RFC 9110, section 13.2.2).
-            (None, Some(since_ms)) if modified_ms > since_ms => return Err(failed("If-Unmodified-Since")),
+            (None, Some(since_ms)) if !dates.is_unchanged_since(since_ms) => {
+                return Err(failed("If-Unmodified-Since"));
+            }
             _ => {}
         }
         match (&self.if_none_match, self.if_modified_since_ms) {
             (Some(tags), _) if tags.matches(etag) => Err(ErrorCode::NotModified.into()),
-            (None, Some(since_ms)) if modified_ms <= since_ms => Err(ErrorCode::NotModified.into()),
+            (None, Some(since_ms)) if dates.is_unchanged_since(since_ms) => {
+                Err(ErrorCode::NotModified.into())
+            }
             _ => Ok(()),
         }
     }
@@ -96,8 +127,8 @@ impl ReadConditions {
     }
 
     /// Evaluates the conditions for the source of a copy, where every failure is `PreconditionFailed`.
-    pub fn check_source(&self, etag: &str, last_modified_ms: u64) -> Result<(), S3Error> {
-        self.check(etag, last_modified_ms).map_err(|error| match error.code {
+    pub fn check_source(&self, etag: &str, dates: Dates) -> Result<(), S3Error> {
+        self.check(etag, dates).map_err(|error| match error.code {
             ErrorCode::NotModified if self.if_none_match.is_some() => {
                 failed("x-amz-copy-source-If-None-Match")
             }
@@ -173,6 +204,7 @@ mod tests {
     use proptest::prelude::*;
 
     const MODIFIED_MS: u64 = 784_111_777_500;
+    const DATES: Dates = Dates { shown_ms: MODIFIED_MS, arrived_ms: MODIFIED_MS };
     const SAME: &str = "Sun, 06 Nov 1994 08:49:37 GMT";
     const BEFORE: &str = "Sun, 06 Nov 1994 08:49:36 GMT";
     const LATER: &str = "Sun, 06 Nov 1994 08:59:00 GMT";
@@ -189,7 +221,7 @@ mod tests {
     fn read(headers: &[(&str, &str)]) -> u16 {
         let conditions =
             ReadConditions::from_head(&RequestHead::from(&request(headers)), "", NOW_MS).unwrap();
-        conditions.check("abc", MODIFIED_MS).map_or_else(|error| error.status().as_u16(), |()| 200)
+        conditions.check("abc", DATES).map_or_else(|error| error.status().as_u16(), |()| 200)
     }
 
     #[test]
@@ -229,11 +261,8 @@ mod tests {
         let request = request(&[("x-amz-copy-source-if-none-match", "abc")]);
         let conditions =
             ReadConditions::from_head(&RequestHead::from(&request), "x-amz-copy-source-", NOW_MS).unwrap();
-        assert_eq!(
-            conditions.check_source("abc", MODIFIED_MS).unwrap_err().code,
-            ErrorCode::PreconditionFailed
-        );
-        assert_eq!(conditions.check_source("x", MODIFIED_MS), Ok(()));
+        assert_eq!(conditions.check_source("abc", DATES).unwrap_err().code, ErrorCode::PreconditionFailed);
+        assert_eq!(conditions.check_source("x", DATES), Ok(()));
     }
 
     #[test]
@@ -276,7 +305,8 @@ mod tests {
         fn arbitrary_conditions_never_panic(text in "[ -~]*", modified_ms: u64) {
             read(&[("if-match", &text), ("if-modified-since", &text)]);
             EtagMatch::parse(&text).matches(&text);
-            ReadConditions { if_modified_since_ms: Some(modified_ms), ..Default::default() }.check(&text, modified_ms).ok();
+            ReadConditions { if_modified_since_ms: Some(modified_ms), ..Default::default() }.check(&text, DATES).ok();
+            if_range_holds(&text, "abc", DATES);
         }
     }
 }

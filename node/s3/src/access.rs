@@ -9,3 +9,4 @@ mod old_versions;
 pub(crate) mod policy_facts;
 mod reads;
 pub(crate) mod rights;
+pub(crate) mod way;

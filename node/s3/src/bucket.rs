@@ -20,6 +20,7 @@ use http::HeaderMap;
 use mucura_access::policy::Policy;
 use mucura_access::{
     BucketFacts, SharedFolder, bucket_is_public, check_acl_supported, check_public_acl, check_public_policy,
+    is_on_the_way,
 };
 use mucura_identity::buckets::acts_for;
 use mucura_identity::{Principal, shares};
@@ -133,8 +134,7 @@ impl Bucket {
 
     /// Whether the key is the name of a shared folder, or of a folder above one.
     pub fn leads_to_share(&self, key: &str) -> bool {
-        let folder = format!("{}/", key.strip_suffix('/').unwrap_or(key));
-        self.shares.iter().any(|share| share.prefix.starts_with(&folder))
+        self.shares.iter().any(|share| is_on_the_way(key, &share.prefix))
     }
 
     /// Fails if the rename of a folder or shared file would take keys out of a `Deny`.

@@ -5,6 +5,7 @@ use mucura_s3_wire::request::{Operation, OperationName, Request};
 use mucura_s3_wire::{ErrorCode, sts};
 
 use crate::access::grant::Target;
+use crate::access::way;
 use crate::answer::Answer;
 use crate::body::payload::Payload;
 use crate::bucket::{absent_settings, bucket_settings, buckets, listing, versions};
@@ -29,7 +30,17 @@ pub fn perform<'a>(
     target: Target,
     payload: &'a mut Payload,
 ) -> BoxFuture<'a, Result<Answer, Failure>> {
-    Box::pin(dispatch(call, request, target, payload))
+    Box::pin(dispatch(call, request, target, payload, false))
+}
+
+/// As [`perform`], for a step of another request. A step must really happen, also on the way to a permitted folder.
+pub(crate) fn perform_step<'a>(
+    call: &'a Call<'_>,
+    request: Request,
+    target: Target,
+    payload: &'a mut Payload,
+) -> BoxFuture<'a, Result<Answer, Failure>> {
+    Box::pin(dispatch(call, request, target, payload, true))
 }
 
 async fn dispatch(
@@ -37,11 +48,17 @@ async fn dispatch(
     request: Request,
     target: Target,
     payload: &mut Payload,
+    is_step: bool,
 ) -> Result<Answer, Failure> {
     if let Operation::GetObject(get) | Operation::HeadObject(get) = &request.operation {
         get_object::check_overrides(call, get)?;
     }
-    let subject = call.grant(request.name, target).await?;
+    let subject = match call.grant(request.name, target).await {
+        Err(denial) if denial.is_denial() && !is_step => {
+            return Box::pin(way::answer(call, &request.operation, denial)).await;
+        }
+        granted => granted?,
+    };
     match request.operation {
         Operation::ListBuckets(request) => buckets::list(call, subject.caller()?, request).await,
         Operation::CreateBucket(request) => buckets::create(call, subject.caller()?, request, payload).await,

@@ -6,11 +6,12 @@ use mucura_s3_wire::S3Error;
 use mucura_s3_wire::request::{POLICY_LEN_MAX, policy_too_long};
 
 use crate::policy::action::Action;
+use crate::policy::context::Context;
 use crate::policy::json::{Json, len_without_layout, text_member};
 use crate::policy::pattern::Variables;
 use crate::policy::refusal::{malformed, missing, not_json};
 use crate::policy::requester::Requester;
-use crate::policy::statement::{Effect, Statement};
+use crate::policy::statement::{Effect, Listed, Statement};
 use crate::policy::verdict::{PolicyQuestion, Verdict};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -108,6 +109,16 @@ impl Policy {
     /// Whether the policy may allow the action to the requester at all, depending on resource and conditions.
     pub fn may_allow(&self, requester: Requester<'_>, action: Action) -> bool {
         self.statements.iter().any(|statement| statement.may_allow(requester, action))
+    }
+
+    /// The prefixes of keys in this bucket to which `Allow` statements are limited.
+    pub(crate) fn allowed_prefixes(&self, bucket: &str, context: &Context) -> Vec<String> {
+        let resources = self.statements.iter().flat_map(|statement| match &statement.resources {
+            Listed::These(resources) if statement.effect == Effect::Allow => resources.as_slice(),
+            _ => &[],
+        });
+        let prefix_of = |start: String| Some(start.strip_prefix(bucket)?.strip_prefix('/')?.to_owned());
+        resources.filter_map(|it| prefix_of(it.pattern.start(context))).filter(|it| !it.is_empty()).collect()
     }
 
     /// Whether each statement names either both keys or neither.

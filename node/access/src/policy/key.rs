@@ -122,7 +122,6 @@ const NEVER_SET: &[&str] = &[
     "s3:inventoryaccessibleoptionalfields",
     "s3:locationconstraint",
     "s3:object-lock-remaining-retention-days",
-    "s3:objectcreationoperation",
     "s3:resourceaccount",
     "s3:tlsversion",
 ];

@@ -140,6 +140,16 @@ impl Pattern {
         }
     }
 
+    /// The text before the first wildcard, or before a variable that has no value.
+    pub(super) fn start(&self, context: &Context) -> String {
+        let texts = self.pieces.iter().map_while(|piece| match piece {
+            Piece::Text(text) => Some(text.as_str()),
+            Piece::Variable { key, default } => context.variable(key).or(default.as_deref()),
+            Piece::AnyChar | Piece::AnyText => None,
+        });
+        texts.collect()
+    }
+
     /// The pattern with a `*` for each variable, which matches whatever it matches for any request.
     pub(super) fn for_any_request(&self) -> Self {
         let widen =

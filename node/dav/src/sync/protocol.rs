@@ -9,7 +9,6 @@ use mucura_metadata::VersionRecord;
 use mucura_s3::front_end::{Answer, checksums, set};
 use mucura_s3_wire::dav::Dialect;
 use mucura_s3_wire::dav::sync::{SyncUrl, checksum_text, error_body, is_sync_client};
-use mucura_s3_wire::time::http_date;
 use mucura_s3_wire::{ErrorCode, S3Error};
 
 use super::SyncEndpoint;
@@ -93,10 +92,10 @@ pub(super) fn checksums_of(version: &VersionRecord) -> Option<String> {
     checksum_text(checksums::known(&version.summary).md5, version.summary.adler32, version.summary.size)
 }
 
-/// Sets the headers from which a client takes the date of a downloaded file, and with which it verifies the data.
-pub(crate) fn describe_download(version: &VersionRecord, headers: &mut HeaderMap) {
-    set(headers, header::LAST_MODIFIED, &http_date(mtime_ms(version)));
+/// Sets the header with which a client verifies a downloaded file. Returns the date that the client gives the file.
+pub(crate) fn describe_download(version: &VersionRecord, headers: &mut HeaderMap) -> u64 {
     if let Some(checksum) = checksums_of(version) {
         set(headers, HeaderName::from_static("oc-checksum"), &checksum);
     }
+    mtime_ms(version)
 }

@@ -61,18 +61,8 @@ impl BodyChecksum {
     /// a checksum that nobody compared.
     pub fn from_head(head: &RequestHead<'_>) -> Result<Option<Self>, S3Error> {
         let mut found: Option<Self> = None;
-        for name in head.headers.keys().map(http::HeaderName::as_str) {
-            let Some(word) = name.strip_prefix("x-amz-checksum-") else { continue };
-            if matches!(word, "algorithm" | "mode" | "type") {
-                continue;
-            }
-            let algorithm = ChecksumAlgorithm::from_header(name).ok_or_else(|| {
-                S3Error::with_message(
-                    ErrorCode::InvalidRequest,
-                    "The algorithm type you specified in x-amz-checksum- header is invalid.",
-                )
-                .field("Header", name)
-            })?;
+        for algorithm in header_checksums(head)? {
+            let name = algorithm.header();
             let value = parse_header(algorithm, head.header(name)?.unwrap_or(""))?;
             let checksum = Self { algorithm, expected: ExpectedChecksum::Value(value) };
             if found.replace(checksum).is_some() {
@@ -116,6 +106,24 @@ impl BodyChecksum {
             format!("The {} you specified did not match the calculated checksum.", self.algorithm.as_str()),
         ))
     }
+}
+
+/// The algorithms whose headers a request has. `InvalidRequest` for one that is not served.
+pub(crate) fn header_checksums(head: &RequestHead<'_>) -> Result<Vec<ChecksumAlgorithm>, S3Error> {
+    let has_checksum = |name: &&str| {
+        name.strip_prefix("x-amz-checksum-")
+            .is_some_and(|word| !matches!(word, "algorithm" | "mode" | "type"))
+    };
+    let algorithm = |name| {
+        ChecksumAlgorithm::from_header(name).ok_or_else(|| {
+            S3Error::with_message(
+                ErrorCode::InvalidRequest,
+                "The algorithm type you specified in x-amz-checksum- header is invalid.",
+            )
+            .field("Header", name)
+        })
+    };
+    head.headers.keys().map(http::HeaderName::as_str).filter(has_checksum).map(algorithm).collect()
 }
 
 /// Parses the value of a header with a checksum.

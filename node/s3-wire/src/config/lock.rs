@@ -80,10 +80,15 @@ fn parse_rule(element: &Element) -> Result<DefaultRetention, S3Error> {
             "Mode" => set(&mut mode, word(child)?)?,
             "Days" => set(&mut period, RetentionPeriod::Days(parse_period(child, DAYS_MAX)?))?,
             "Years" => set(&mut period, RetentionPeriod::Years(parse_period(child, YEARS_MAX)?))?,
+            "DefaultEventHold" => return Err(no_event_holds()),
             _ => return Err(malformed()),
         }
     }
     Ok(DefaultRetention { mode: mode.ok_or_else(malformed)?, period: period.ok_or_else(malformed)? })
+}
+
+fn no_event_holds() -> S3Error {
+    S3Error::with_message(ErrorCode::NotImplemented, "Event holds are not supported.")
 }
 
 fn parse_period(element: &Element, most: u32) -> Result<u32, S3Error> {
@@ -107,6 +112,7 @@ pub fn parse_retention(body: &[u8], now: Timestamp) -> Result<Option<Retention>,
         match child.name.as_str() {
             "Mode" => set(&mut mode, word(child)?)?,
             "RetainUntilDate" => set(&mut until, date(child)?)?,
+            "EventHold" | "EventHoldDuration" => return Err(no_event_holds()),
             _ => return Err(malformed()),
         }
     }

@@ -1,9 +1,10 @@
-//! Reads the conditions of a WebDAV request: `If-Match`, `If-None-Match`, and `If` (RFC 4918, section 10.4).
+//! Reads the conditions of a WebDAV request: `If-Match`, `If-None-Match`, `If-Unmodified-Since`, and `If` (RFC 4918, section 10.4).
 
 use super::lock::parse_lock_token;
 use crate::conditions::{EtagMatch, strip_etag};
 use crate::error::S3Error;
 use crate::head::RequestHead;
+use crate::time::parse_http_date;
 
 /// Each resource that an `If` header names costs a lookup.
 const RESOURCES_MAX: usize = 8;
@@ -22,6 +23,8 @@ pub enum ResourceState<'a> {
 pub struct DavConditions {
     if_match: Option<EtagMatch>,
     if_none_match: Option<EtagMatch>,
+    /// `None` also beside `If-Match`, which takes precedence.
+    pub if_unmodified_since_ms: Option<u64>,
     /// The lists of the `If` header, by resource. The header holds if any list does.
     pub resources: Vec<ResourceLists>,
 }
@@ -53,8 +56,11 @@ impl DavConditions {
             S3Error::invalid_argument("The If header is malformed, or names more than 8 URLs.", "If", text)
         };
         let resources = text.map(|text| parse_if(text).ok_or_else(|| fault(text))).transpose()?;
+        let if_match = head.filled_header("if-match")?.map(EtagMatch::parse);
+        let since = head.filled_header("if-unmodified-since")?.filter(|_| if_match.is_none());
         Ok(Self {
-            if_match: head.filled_header("if-match")?.map(EtagMatch::parse),
+            if_match,
+            if_unmodified_since_ms: since.and_then(parse_http_date),
             if_none_match: head.filled_header("if-none-match")?.map(EtagMatch::parse),
             resources: resources.unwrap_or_default(),
         })

@@ -2,7 +2,7 @@
 
 use mucura_types::{ChecksumAlgorithm, ChecksumType};
 
-use crate::checksum::{Checksum, parse_header};
+use crate::checksum::{Checksum, header_checksums, parse_header};
 use crate::conditions::WriteCondition;
 use crate::error::{ErrorCode, S3Error};
 use crate::head::RequestHead;
@@ -153,7 +153,7 @@ fn checksum_type(head: &RequestHead<'_>) -> Result<Option<ChecksumType>, S3Error
 /// The checksum of a whole object. A composite one ends in `-` and the number of parts, which is ignored.
 fn object_checksum(head: &RequestHead<'_>) -> Result<Option<Checksum>, S3Error> {
     let mut found = None;
-    for &algorithm in ChecksumAlgorithm::ALL {
+    for algorithm in header_checksums(head)? {
         let Some(text) = head.header(algorithm.header())? else { continue };
         let value = text.split_once('-').map_or(text, |(value, _)| value);
         if found.replace(parse_header(algorithm, value)?).is_some() {

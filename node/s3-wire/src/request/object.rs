@@ -14,6 +14,8 @@ use crate::request::upload::UploadSettings;
 use crate::request::{ObjectAttributes, RequestBody, Target};
 use crate::xml::{BUCKET_CONFIGURATION_LEN_MAX, DELETE_LEN_MAX};
 
+const NAMESPACE: &str = "x-amz-bucket-namespace";
+
 /// The body may hold a configuration; [`crate::xml::parse_bucket_configuration`] reads it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreateBucket {
@@ -31,6 +33,9 @@ impl CreateBucket {
         let checksum = BodyChecksum::from_head(target.head)?;
         let body = RequestBody::of_document(&target, checksum, BUCKET_CONFIGURATION_LEN_MAX)?;
         let head = target.head;
+        if head.filled_header(NAMESPACE)?.is_some_and(|namespace| namespace != "global") {
+            return Err(S3Error::header_not_implemented(NAMESPACE));
+        }
         let lock = head.header("x-amz-bucket-object-lock-enabled")?;
         let ownership = head.header("x-amz-object-ownership")?.map(|name| {
             name.parse().map_err(|_| {
@@ -83,9 +88,13 @@ pub struct GetObject {
     pub version: Option<String>,
     /// The requested ranges; [`crate::range::resolve`] turns them into bytes of the object.
     pub range: Option<Vec<RangeSpec>>,
+    /// The range counts only if the object has this ETag or date.
+    pub if_range: Option<String>,
     /// The number of the part to read. Never together with `range`.
     pub part_number: Option<u16>,
     pub conditions: ReadConditions,
+    /// The `Last-Modified` of a front end that shows another date than the time of the upload.
+    pub last_modified_ms: Option<u64>,
     /// Whether the response is to include the stored checksum.
     pub checksum_mode: bool,
     /// Headers of the response that replace the stored ones. The caller must refuse them in anonymous
@@ -101,6 +110,8 @@ impl GetObject {
             key,
             version: None,
             range: None,
+            if_range: None,
+            last_modified_ms: None,
             part_number: None,
             conditions: ReadConditions::default(),
             checksum_mode: false,
@@ -118,12 +129,11 @@ impl GetObject {
                 "Cannot specify both Range header and partNumber query parameter",
             ));
         }
-        // `If-Range` asks for the range only if the object is still the one that the client knows. That is
-        // not compared here: to send the whole object is always correct.
-        let range = if head.filled_header("if-range")?.is_some() { None } else { range };
         let mode = head.header("x-amz-checksum-mode")?;
         Ok(Self {
             range,
+            if_range: head.filled_header("if-range")?.map(str::to_owned),
+            last_modified_ms: None,
             part_number,
             conditions: ReadConditions::from_head(head, "", target.now_ms)?,
             checksum_mode: mode.is_some_and(|mode| mode.eq_ignore_ascii_case("ENABLED")),

@@ -1,6 +1,6 @@
 //! Parameters of `RenameObject`.
 
-use crate::conditions::{EtagMatch, ReadConditions};
+use crate::conditions::{Dates, EtagMatch, ReadConditions};
 use crate::error::{ErrorCode, S3Error};
 use crate::request::{Target, check_key, check_new_key};
 use crate::uri;
@@ -70,12 +70,13 @@ impl RenameObject {
     }
 
     /// Evaluates the conditions for the ETag and Last-Modified of the source, and of the destination if it exists.
-    pub fn check(&self, source: (&str, u64), destination: Option<(&str, u64)>) -> Result<(), S3Error> {
+    pub fn check(&self, source: (&str, Dates), destination: Option<(&str, Dates)>) -> Result<(), S3Error> {
         let needs_destination =
             self.conditions.if_match.is_some() || self.conditions.if_modified_since_ms.is_some();
         let failed = if self.source_conditions.check(source.0, source.1).is_err() {
             "source"
-        } else if destination.map_or(needs_destination, |(etag, ms)| self.conditions.check(etag, ms).is_err())
+        } else if destination
+            .map_or(needs_destination, |(etag, dates)| self.conditions.check(etag, dates).is_err())
         {
             "destination"
         } else {

@@ -172,7 +172,7 @@ fn a_get_is_read_with_range_conditions_and_overrides() {
     assert_eq!(parsed!(HeadObject, "HEAD", "/photos/a?partNumber=3", &[]).part_number, Some(3));
     assert_eq!(parsed!(GetObject, "GET", "/photos/a", &[("range", "bytes=9-1")]).range, None);
     let later = [("range", "bytes=1-2"), ("if-range", "\"x\"")];
-    assert_eq!(parsed!(GetObject, "GET", "/photos/a", &later).range, None);
+    assert_eq!(parsed!(GetObject, "GET", "/photos/a", &later).if_range.as_deref(), Some("\"x\""));
     refused("GET", "/photos/a?partNumber=0", &[], ErrorCode::InvalidArgument);
     refused("GET", "/photos/a?partNumber=1", &[("range", "bytes=1-2")], ErrorCode::InvalidRequest);
     refused("GET", "/photos/a?response-content-type=a%0d%0aset-cookie:b", &[], ErrorCode::InvalidArgument);

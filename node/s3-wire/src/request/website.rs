@@ -47,11 +47,9 @@ impl WebsiteHost {
         let path = head.uri.path();
         let key = uri::decode_utf8(path.strip_prefix('/').ok_or(ErrorCode::InvalidUri)?, false)?;
         check_key(&key)?;
-        // As in `GetObject`, the range is ignored under `If-Range`: to send the whole object is always
-        // correct.
-        let ranged = head.filled_header("if-range")?.is_none();
         Ok(GetObject {
-            range: head.header("range")?.and_then(parse_range).filter(|_| ranged),
+            range: head.header("range")?.and_then(parse_range),
+            if_range: head.filled_header("if-range")?.map(str::to_owned),
             conditions: ReadConditions::from_head(head, "", now_ms)?,
             ..GetObject::plain(bucket, key)
         })

@@ -21,7 +21,7 @@ use crate::errors::Failure;
 use crate::request::call::Call;
 
 /// Owner and access control list of an object.
-struct ObjectAccess {
+pub(super) struct ObjectAccess {
     owner: UserId,
     acl: Acl,
 }
@@ -200,7 +200,7 @@ impl Call<'_> {
         if decision.reason == Reason::SharedItself { super::grant::require(decision) } else { Ok(()) }
     }
 
-    fn question<'q>(
+    pub(super) fn question<'q>(
         &'q self,
         bucket: &'q Bucket,
         action: Action,

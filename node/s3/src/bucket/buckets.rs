@@ -120,9 +120,12 @@ fn check_location(location: &str, region: &str) -> Result<(), S3Error> {
     ))
 }
 
+pub(crate) fn identity(call: &Call<'_>, bucket: &Bucket) -> Answer {
+    Answer::ok().with(BUCKET_REGION, &call.shared.config.region).with(BUCKET_ARN, &arn_of(&bucket.name))
+}
+
 pub(crate) async fn head(call: &Call<'_>, bucket: Granted<Bucket>) -> Result<Answer, Failure> {
-    let answer =
-        Answer::ok().with(BUCKET_REGION, &call.shared.config.region).with(BUCKET_ARN, &arn_of(&bucket.name));
+    let answer = identity(call, &bucket);
     Ok(match call.fresh.behind(&bucket.record).await? {
         None => answer,
         Some((seconds, bytes)) => {

@@ -1,7 +1,7 @@
-//! Conditions of writes, from the wire to the state machine, which decides them.
+//! Conditions of writes, from the wire to the state machine, which decides them, and the dates for those of reads.
 
-use mucura_metadata::{DeleteCondition, ETag, Rejection, WriteCondition};
-use mucura_s3_wire::conditions::{EtagMatch, WriteCondition as WireCondition};
+use mucura_metadata::{DeleteCondition, ETag, Rejection, VersionRecord, WriteCondition};
+use mucura_s3_wire::conditions::{Dates, EtagMatch, WriteCondition as WireCondition};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::StoreError;
 
@@ -11,6 +11,11 @@ use crate::request::call::Call;
 
 /// An ETag that no object has.
 const NO_TAG: ETag = ETag { md5: [0; 16], parts: Some(0) };
+
+/// The dates of a version, as S3 shows them.
+pub fn dates_of(version: &VersionRecord) -> Dates {
+    Dates { shown_ms: version.summary.modified.0, arrived_ms: version.arrived().0 }
+}
 
 /// The condition of an upload, a copy or a Complete. If the caller may only create objects, the key must be free.
 pub fn of_write(call: &Call<'_>, key: &Key, condition: &WireCondition) -> WriteCondition {

@@ -161,7 +161,7 @@ async fn find_source(call: &Call<'_>, source: &wire::CopySource) -> Result<Sourc
         other => other,
     })?;
     let summary = &object.info.record.summary;
-    source.conditions.check_source(&summary.etag.to_string(), summary.modified.0)?;
+    source.conditions.check_source(&summary.etag.to_string(), conditions::dates_of(&object.info.record))?;
     let encryption = object.info.record.attributes.encryption.as_ref();
     let customer = encryption::of_copy_source(&call.facts.head, encryption)?;
     Ok(Source { object, customer })

@@ -2,6 +2,7 @@
 
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use mucura_access::policy::Action;
+use mucura_s3_wire::conditions::{Dates, if_range_holds};
 use mucura_s3_wire::range::{ByteSpan, ResolvedRange, resolve};
 use mucura_s3_wire::request::GetObject;
 use mucura_s3_wire::time::{http_date, iso8601};
@@ -17,7 +18,7 @@ use crate::errors::Failure;
 use crate::object::byte_ranges::ByteRanges;
 use crate::object::part_span::part_span;
 use crate::object::put_object::show_checksum;
-use crate::object::{attributes, checksums, encryption, storage_class};
+use crate::object::{attributes, checksums, conditions, encryption, storage_class};
 use crate::request::call::Call;
 
 const PARTS_COUNT: HeaderName = HeaderName::from_static("x-amz-mp-parts-count");
@@ -95,10 +96,12 @@ pub(crate) async fn show(
     let reader = call.fresh.reader_with_replicas(&bucket.record, key, object, customer.as_ref())?;
     let summary = &object.record.summary;
     let whole = ByteSpan { start: 0, end: summary.size };
-    let mut headers = identity(object);
+    let mut dates = conditions::dates_of(&object.record);
+    dates.shown_ms = request.last_modified_ms.unwrap_or(dates.shown_ms);
+    let (etag, mut headers) = (summary.etag.to_string(), identity(object, dates));
     encryption::show(encryption, &mut headers);
     bucket.show_version(object.version_id(), &mut headers);
-    if let Err(error) = request.conditions.check(&summary.etag.to_string(), summary.modified.0) {
+    if let Err(error) = request.conditions.check(&etag, dates) {
         if error.code == ErrorCode::NotModified {
             let answer = Answer { headers, ..Answer::bare(StatusCode::NOT_MODIFIED) };
             return Ok(Found { reader, answer, spans: Spans::One(whole) });
@@ -106,7 +109,8 @@ pub(crate) async fn show(
         return Err(error.into());
     }
     let mut part_checksum = None;
-    let (partial, spans) = match (&request.part_number, &request.range) {
+    let is_known = request.if_range.as_ref().is_none_or(|value| if_range_holds(value, &etag, dates));
+    let (partial, spans) = match (&request.part_number, request.range.as_ref().filter(|_| is_known)) {
         (Some(number), _) => {
             let part = part_span(call, object, &reader, *number).await?;
             if let Some(count) = part.count {
@@ -226,10 +230,10 @@ fn show_tag_count(call: &Call<'_>, object: &Object, headers: &mut HeaderMap) {
 }
 
 /// The headers that identify an object: a 304 has no others.
-fn identity(object: &ObjectInfo) -> HeaderMap {
+fn identity(object: &ObjectInfo, dates: Dates) -> HeaderMap {
     let summary = &object.record.summary;
     let mut headers = HeaderMap::new();
     set(&mut headers, header::ETAG, &quoted(summary.etag));
-    set(&mut headers, header::LAST_MODIFIED, &http_date(summary.modified.0));
+    set(&mut headers, header::LAST_MODIFIED, &http_date(dates.shown_ms));
     headers
 }

@@ -13,7 +13,7 @@ use crate::access::grant::{Granted, Object};
 use crate::answer::Answer;
 use crate::errors::Failure;
 use crate::object::part_span::first_parts;
-use crate::object::{checksums, encryption, storage_class};
+use crate::object::{checksums, conditions, encryption, storage_class};
 use crate::request::call::Call;
 
 pub(crate) async fn get(
@@ -31,7 +31,7 @@ pub(crate) async fn get(
     let customer = encryption::of_read(&call.facts.head, encryption)?;
     let reader = call.fresh.reader(bucket.record.id, key, object, customer.as_ref())?;
     let summary = &object.record.summary;
-    request.conditions.check(&summary.etag.to_string(), summary.modified.0)?;
+    request.conditions.check(&summary.etag.to_string(), conditions::dates_of(&object.record))?;
     let wants = |attribute| request.wanted.wants(attribute);
     let document = ObjectAttributesAnswer {
         etag: wants(Attribute::ETag).then(|| summary.etag.to_string()),

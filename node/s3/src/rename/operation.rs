@@ -9,6 +9,7 @@ use mucura_store::ObjectInfo;
 use super::file::{Conditions, FileMove};
 use crate::answer::Answer;
 use crate::errors::Failure;
+use crate::object::conditions::dates_of;
 use crate::request::call::Call;
 use crate::request::step::Step;
 
@@ -42,7 +43,7 @@ pub async fn rename_file(
         return Err(invalid("The source and the destination of a rename must differ."));
     }
     let check = |source: &ObjectInfo, destination: Option<&ObjectInfo>| {
-        let facts = |it: &ObjectInfo| (it.record.summary.etag.to_string(), it.record.summary.modified.0);
+        let facts = |it: &ObjectInfo| (it.record.summary.etag.to_string(), dates_of(&it.record));
         let (source, destination) = (facts(source), destination.map(facts));
         request.check((&source.0, source.1), destination.as_ref().map(|(etag, ms)| (etag.as_str(), *ms)))
     };

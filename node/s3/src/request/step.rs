@@ -148,6 +148,6 @@ impl<'a> Step<'a> {
     pub async fn perform(&self) -> Result<(), Failure> {
         let (call, request, target) = self.begin()?;
         let mut payload = Payload::new(Body::empty(), &self.headers);
-        operations::perform(&call, request, target, &mut payload).await.map(drop)
+        operations::perform_step(&call, request, target, &mut payload).await.map(drop)
     }
 }

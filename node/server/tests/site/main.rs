@@ -49,4 +49,6 @@ mod sync_sites;
 mod sync_tree;
 mod sync_uploads;
 mod trash;
+mod validators;
+mod way_to_a_folder;
 mod webdav;

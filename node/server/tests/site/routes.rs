@@ -77,20 +77,7 @@ async fn credentials(site: &Site) -> Vec<Credential> {
         ));
     }
     let policy = json!({ "Statement": { "Effect": "Allow", "Action": "s3:GetObject", "Resource": "*" } });
-    let session = manager
-        .client
-        .sts(&format!(
-            "Action=AssumeRole&RoleArn=arn:aws:iam:::role/self&RoleSessionName=job&Policy={policy}"
-        ))
-        .await;
-    let [access_key, secret_key, session_token] = ["AccessKeyId", "SecretAccessKey", "SessionToken"]
-        .map(|name| session.expect(200).elements(name).concat());
-    programs.push((
-        "session",
-        site.client(
-            &json!({ "access_key": access_key, "secret_key": secret_key, "session_token": session_token }),
-        ),
-    ));
+    programs.push(("session", site.session(&manager.client, &policy).await));
     programs.push(("link", site.open_link(&manager.link(BUCKET, "data/").await).await.0));
     let drop_box = manager.call("CreateDropBox", json!({ "bucket": BUCKET })).await;
     programs.push(("drop-box", site.open_link(drop_box["url"].as_str().unwrap()).await.0));

@@ -148,6 +148,18 @@ impl Site {
         &self.any_node().files
     }
 
+    /// A client with temporary credentials that a session policy limits.
+    pub(crate) async fn session(&self, client: &Client, policy: &Value) -> Client {
+        let request =
+            format!("Action=AssumeRole&RoleArn=arn:aws:iam:::role/self&RoleSessionName=job&Policy={policy}");
+        let session = client.sts(&request).await;
+        let [access_key, secret_key, session_token] = ["AccessKeyId", "SecretAccessKey", "SessionToken"]
+            .map(|name| session.expect(200).elements(name).concat());
+        self.client(
+            &json!({ "access_key": access_key, "secret_key": secret_key, "session_token": session_token }),
+        )
+    }
+
     /// A directory for the test's own files. It is removed with the site.
     pub(crate) fn dir(&self) -> &Path {
         self.dir.path()
