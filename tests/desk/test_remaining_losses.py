@@ -1,4 +1,4 @@
-"""One experiment for each case under "When unsent work is lost" in docs/users/sync.md.
+"""Experiments for the cases under "When unsent work is lost" in docs/users/sync.md.
 
 Each shows what the site cannot know or control. If a new client changes that, the case can be closed.
 """

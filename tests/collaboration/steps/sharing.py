@@ -147,6 +147,10 @@ def resume_at(world, site, user, bucket, name, path):
         if listed := listed_shares(site, bucket).get(grant.id):
             grant.path.allow(listed["path"])
             _give_contents(site, bucket, grant, [listed["path"]])
+            if listed["path"] == path:
+                # Choosing a path is like making a share there, so a Deny at the former path does not count.
+                there = {size for key, size in bucket.files(site).items() if covers(path, key)}
+                grant.withheld = {it for it in grant.withheld if it[1] not in there}
     grant.path.set(world.event(site, bucket), require(listed, "it is not listed")["path"])
     actor.has_managed(bucket, MANAGERS, "reinstates a share")
 
