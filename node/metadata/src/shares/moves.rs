@@ -9,7 +9,7 @@ use super::departures::{self, Departure, DepartureKind};
 use super::place::{Progress, covers};
 use super::saves::{Save, is_kept_backup};
 use super::set::{Position, ShareSet, Tracked};
-use crate::command::Links;
+use crate::command::{ClientId, Links};
 use crate::folders::events;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
@@ -24,6 +24,18 @@ pub(crate) struct FileDeparture<'a> {
     pub(crate) links: Links,
     /// The change of a rename. Otherwise the departure needs a record of its own in the feed.
     pub(crate) change: Option<Dot>,
+}
+
+impl FileDeparture<'_> {
+    /// The client, if this can be a step by which an editor saves the file.
+    fn editor(&self) -> Option<ClientId> {
+        match self.links {
+            Links::ByClient(client) if self.to.is_none_or(|to| folder_of(to) == folder_of(self.from)) => {
+                Some(client)
+            }
+            _ => None,
+        }
+    }
 }
 
 fn folder_of(key: &[u8]) -> Option<&[u8]> {
@@ -96,6 +108,11 @@ impl ShareSet<'_> {
                 share.put_at(position, stamps, rows)?;
             } else if is_of_file && share.is_in_force() {
                 share.follow_file(file, stamps, rows)?;
+            } else if file.editor().is_none()
+                && share.save().is_some_and(|save| save.position.path.as_bytes() == file.from)
+            {
+                // Another file has had the name since, and no editor has removed it.
+                share.set_check(Progress::Complete, None, stamps, rows);
             }
         }
         let begins_save =
@@ -199,12 +216,8 @@ impl Tracked<'_> {
         rows: &Overlay<'_>,
     ) -> Found<()> {
         let position = self.position(stamps, rows)?;
-        let save = match file.links {
-            Links::ByClient(client) if file.to.is_none_or(|to| folder_of(to) == folder_of(file.from)) => {
-                Some(Save { client, at: stamps.timestamp(), position: position.clone() })
-            }
-            _ => None,
-        };
+        let save =
+            file.editor().map(|client| Save { client, at: stamps.timestamp(), position: position.clone() });
         match file.to.filter(|_| file.links != Links::End) {
             Some(to) if let Some((order, _)) = query::current_version(rows, self.bucket.id, to)? => {
                 self.put_at(Position::moved(to, Dot::of(order), stamps), stamps, rows)?;
