@@ -2,7 +2,7 @@
 
 use http::header;
 use mucura_files::{Checked, Files, Path, Transfer};
-use mucura_s3::front_end::{Answer, Call, Failure, checksums};
+use mucura_s3::front_end::{Answer, BodyFacts, Call, Failure, checksums};
 use mucura_s3_wire::dav::{StatedChecksums, may_overwrite};
 use mucura_s3_wire::request::Address;
 use mucura_s3_wire::{ErrorCode, S3Error};
@@ -47,6 +47,10 @@ pub(crate) async fn copy_or_move(
     call: &Call<'_>,
     transfer: &Transfer<'_>,
 ) -> Result<Answer, Failure> {
+    if Box::pin(files.remove_empty_destination(call, transfer)).await? {
+        let call = call.refreshed(BodyFacts::None).await?;
+        return Box::pin(files.transfer(&call, transfer)).await.map(|_| Answer::no_content());
+    }
     let is_replaced = Box::pin(files.transfer(call, transfer)).await?;
     Ok(if is_replaced { Answer::no_content() } else { Answer::created() })
 }

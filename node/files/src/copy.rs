@@ -57,6 +57,40 @@ impl Files {
         Ok(is_replaced)
     }
 
+    /// Whether this is the move of a folder onto an empty one, which file systems allow.
+    pub async fn replaces_empty_folder(
+        &self,
+        call: &Call<'_>,
+        transfer: &Transfer<'_>,
+    ) -> Result<bool, Failure> {
+        let Transfer { from, to, is_move, may_overwrite, .. } = *transfer;
+        if !is_move || !may_overwrite || !matches!(from.find(call).await, Ok(Resource::Folder(_))) {
+            return Ok(false);
+        }
+        let Ok(bucket) = to.stat_folder(call).await else { return Ok(false) };
+        let keys = to.first_keys(call, &bucket, 2).await?.objects;
+        Ok(matches!(&keys[..], [only] if only.key == to.prefix() && only.summary.size == 0))
+    }
+
+    /// Deletes the marker of an empty folder that a move replaces. Returns whether there was one.
+    pub async fn remove_empty_destination(
+        &self,
+        call: &Call<'_>,
+        transfer: &Transfer<'_>,
+    ) -> Result<bool, Failure> {
+        let Transfer { from, to, ref held, .. } = *transfer;
+        if !self.replaces_empty_folder(call, transfer).await? {
+            return Ok(false);
+        }
+        self.check_replacement(call, transfer).await?;
+        for path in [from, to] {
+            Step::new(call, OperationName::DeleteObject, &path.bucket, &path.prefix()).authorise().await?;
+            locks::check(call, path, Change::Remove, held).await?;
+        }
+        Step::new(call, OperationName::DeleteObject, &to.bucket, &to.prefix()).perform().await?;
+        Ok(true)
+    }
+
     /// Fails if a transfer would be refused once the caller has deleted the file or folder at its destination.
     pub async fn check_replacement(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<(), Failure> {
         let Transfer { from, to, is_move, .. } = *transfer;

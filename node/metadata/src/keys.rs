@@ -158,6 +158,8 @@ pub(crate) const OPERATION_PART: u8 = 0xb3;
 pub(crate) const OPERATION_INDEX: u8 = 0xb4;
 pub(crate) const RUNNING_OPERATION: u8 = 0xb5;
 pub(crate) const REMOVER: u8 = 0xb6;
+pub(crate) const RENAME_TOKEN: u8 = 0xb7;
+pub(crate) const RENAME_TOKEN_BY_TIME: u8 = 0xb8;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

@@ -10,8 +10,10 @@ mod bodies;
 mod file;
 mod folder;
 mod history;
+mod in_place;
 mod keys;
 pub(crate) mod previous;
+mod tokens;
 mod undo;
 
 pub use bodies::renamed_without_data;
@@ -23,7 +25,9 @@ pub(crate) use file::{renamable_bucket, rename_file, rewrapped, vacate};
 pub use folder::{FOLDER_PAGE, FolderRename, Intent, Position, intent, intents};
 pub(crate) use folder::{begin, continue_folder};
 pub use history::earlier_versions;
+pub(crate) use in_place::{replace_in_place, replace_metadata};
 pub(crate) use keys::prefixes_of;
+pub use tokens::is_same_rename;
 pub(crate) use undo::undo;
 
 /// The format version from which a site renames, and keeps the identity of files and records of folders.

@@ -65,9 +65,10 @@ fn early_date(version: &VersionRecord) -> Option<String> {
     http_date_of_seconds(text.split('.').next()?.parse().ok().filter(|seconds| *seconds <= 0)?)
 }
 
-/// Shares may overlap, so one file can be in the tree twice, and needs an id for each place.
+/// Shares may overlap, so one file can be in the tree twice, and needs an id for each place. So does a restored version
+/// of a file that was renamed: a client that saw one id twice would move its copy to one place, and leave the other empty.
 pub(super) fn mounted_file_id(mount: &Mount, file: &ObjectInfo) -> String {
-    file_id(file.order, &file.record) + &mount.id
+    file_id(file.order, &file.record) + &mount.id + file.record.last_restore().unwrap_or_default()
 }
 
 /// `folder` is `None` for a mount that has no record.

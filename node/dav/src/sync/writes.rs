@@ -176,9 +176,12 @@ async fn copy_or_move(
     if !(to.is_folder() || (from.is_folder() && to.find(call).await.is_ok())) {
         return change::copy_or_move(files, call, &transfer).await;
     }
-    // Unlike RFC 4918, only a request that says so replaces a folder, or a file with a folder.
+    // Unlike RFC 4918, only a request that says so replaces a folder with files, or a file with a folder.
     if !call.facts.head.headers.get("overwrite").is_some_and(|flag| flag == "T" || flag == "t") {
-        return Err(destination_exists());
+        return match Box::pin(files.replaces_empty_folder(call, &transfer)).await? {
+            true => change::copy_or_move(files, call, &transfer).await,
+            false => Err(destination_exists()),
+        };
     }
     if from.bucket == to.bucket && (is_within(from.name(), to.name()) || is_within(to.name(), from.name())) {
         return Err(denied("the source and the destination overlap"));

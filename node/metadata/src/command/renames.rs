@@ -4,11 +4,11 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::PutObject;
 use super::declaration::commands;
+use super::{PutObject, WriteCondition};
 use crate::decide::{object, trash};
 use crate::merge::Dot;
-use crate::record::{TrashPlace, VersionPlace};
+use crate::record::{Attributes, TrashPlace, VersionPlace};
 use crate::rename::{FolderRename, Position};
 use crate::reply_type::{Completion, RenamedPage, StoredVersion};
 use crate::{folders, rename};
@@ -69,6 +69,10 @@ commands! {
         HideFolder {
             number: 150, since: 15, reply: (),
             decide: |c, cx| Ok(folders::hide(c, cx.stamps, cx.rows)?),
+        }
+        ReplaceMetadata {
+            number: 154, since: 15, reply: StoredVersion,
+            decide: |c, cx| rename::replace_metadata(c, cx),
         }
     }
 }
@@ -244,4 +248,16 @@ pub struct HideFolder {
     pub bucket: BucketId,
     pub path: Bytes,
     pub client: ClientId,
+}
+
+/// Copies the current version onto itself. The new version takes over the body and its encryption.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ReplaceMetadata {
+    pub bucket: BucketId,
+    pub key: Bytes,
+    /// The source of the copy.
+    pub version: Order,
+    pub owner: UserId,
+    pub attributes: Attributes,
+    pub condition: WriteCondition,
 }

@@ -508,7 +508,7 @@ impl<'a> Merger<'a> {
 /// state file, counts once in each period.
 fn counts_for_brake(removed: &VersionRecord, stamps: &Stamps) -> bool {
     let was_overwrite = removed.is_replaceable() && removed.seen.as_ref().is_some_and(|seen| seen.has_others);
-    let is_recent = stamps.timestamp().since_ms(removed.summary.modified) <= exchange::BRAKE_MS;
+    let is_recent = stamps.timestamp().since_ms(removed.content_written()) <= exchange::BRAKE_MS;
     !(removed.summary.delete_marker || (was_overwrite && is_recent))
 }
 

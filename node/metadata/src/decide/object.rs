@@ -86,7 +86,7 @@ pub(crate) fn put(
     let order = stamps.version_order(slot.newest_order());
     let modified = written.unwrap_or_else(|| stamps.timestamp());
     let seen = slot.seen(stamps, rows)?;
-    let record = VersionRecord {
+    let mut record = VersionRecord {
         summary: VersionSummary {
             delete_marker: false,
             null,
@@ -105,6 +105,7 @@ pub(crate) fn put(
         seen,
         lineage: Lineage { file: file.or(slot.inherited(rows).file), renamed: None },
     };
+    record.note_restore(slot.inherited_restore(rows).filter(|_| file.is_none()));
     slot.put(order, &record, ObjectAction::Put, Vec::new(), rows);
     Ok(StoredVersion { order, modified, null })
 }

@@ -25,7 +25,7 @@ impl ReplacedFiles {
         let is_other_file = new.lineage.renamed.is_some() && new.file(new_order) != old.file(old_order);
         // A program that saves its state through a temporary name writes each version after it has renamed the last.
         let is_update =
-            new.summary.modified >= old.arrived() && now.since_ms(old.summary.modified) <= BRAKE_MS;
+            new.content_written() >= old.arrived() && now.since_ms(old.content_written()) <= BRAKE_MS;
         if are_files && is_other_file && !is_update {
             self.0.insert(old.body_of(old_order), key.clone());
         }

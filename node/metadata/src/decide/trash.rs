@@ -265,6 +265,9 @@ fn add_again(
         version.lineage.file = Some(version.file(place.order));
     }
     let order = stamps.version_order(slot.newest_order());
+    if rows.format_version() >= shares::FORMAT_VERSION {
+        version.note_restore(Some(&format!("{:04x}{:x}", order.site.0, order.sequence)));
+    }
     if slot.bucket().replication.is_none() {
         let null = slot.make_room(stamps, rows)?;
         let restored = VersionRecord { summary: VersionSummary { null, ..version.summary }, ..version };

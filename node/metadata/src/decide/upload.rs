@@ -124,7 +124,7 @@ pub(crate) fn assemble(
     let order = stamps.version_order(slot.newest_order());
     let modified = stamps.timestamp();
     let seen = slot.seen(stamps, rows)?;
-    let version = VersionRecord {
+    let mut version = VersionRecord {
         summary: VersionSummary {
             delete_marker: false,
             null,
@@ -143,6 +143,7 @@ pub(crate) fn assemble(
         seen,
         lineage: slot.inherited(rows),
     };
+    version.note_restore(slot.inherited_restore(rows));
     slot.put(order, &version, ObjectAction::CompleteUpload, Vec::new(), rows);
     let completed = CompletedRecord {
         bucket: complete.bucket,

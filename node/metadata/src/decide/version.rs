@@ -68,6 +68,11 @@ impl<'a> Slot<'a> {
         Lineage { file: file.filter(|_| rows.format_version() >= rename::FORMAT_VERSION), renamed: None }
     }
 
+    /// The [last restore](VersionRecord::last_restore) of the file that a new version continues.
+    pub(crate) fn inherited_restore(&self, rows: &Overlay<'_>) -> Option<&str> {
+        self.current()?.last_restore().filter(|_| rows.format_version() >= crate::shares::FORMAT_VERSION)
+    }
+
     /// The order of the newest version. That of the next version must be above it.
     pub(crate) fn newest_order(&self) -> Option<Order> {
         self.newest.as_ref().map(|(order, _)| *order)

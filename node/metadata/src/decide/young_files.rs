@@ -1,7 +1,7 @@
 //! Tells which deletions of another site do not count for the limit, because their contents were uploaded just before.
 //!
-//! A rename and a restore keep the time of a version. A copy onto itself counts as an overwrite if it removes the old version,
-//! and otherwise has that version beneath it.
+//! A rename, a restore and a change of metadata keep the time of a content. Any other copy onto itself counts as an overwrite
+//! if it removes the old version, and otherwise has that version beneath it.
 
 use mucura_types::{BucketId, Timestamp};
 
@@ -34,7 +34,7 @@ impl YoungFiles {
 
     /// A time far ahead comes from a wrong clock, and says nothing about the age.
     pub(super) fn includes(self, version: &VersionRecord) -> bool {
-        self.now.0.abs_diff(version.summary.modified.0) < self.age_ms
+        self.now.0.abs_diff(version.content_written().0) < self.age_ms
     }
 
     /// Whether a deletion of the key hides only young contents. Those below a delete marker were hidden before.

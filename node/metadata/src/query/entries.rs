@@ -85,7 +85,7 @@ fn entry(view: &dyn View, kind: EntryKind, row: Vec<u8>, value: Vec<u8>) -> Foun
         EntryKind::Version => {
             let (key, order) = keys::parse_version(&row).unwrap_or_default();
             let version: VersionRecord = decode(&value)?;
-            until_rename = version.lineage.renamed.map(|renamed| version.summary.modified..renamed.at);
+            until_rename = version.lineage.renamed.as_ref().map(|it| version.content_written()..it.at);
             let method = version.attributes.encryption.map(|encryption| encryption.method);
             let needs_client_key = matches!(method, Some(EncryptionMethod::SseC { .. }));
             let name = format!("{}/{}", bucket()?, String::from_utf8_lossy(&key));

@@ -10,6 +10,11 @@ use crate::record::{LostVersion, TrashedVersion, VersionPlace, VersionRecord};
 
 /// The user metadata that holds a file's modification time, in decimal seconds since 1970 as rclone writes it.
 pub const MTIME_METADATA: &str = "mtime";
+/// The stored header with the time of [`VersionRecord::content_written`], in hexadecimal milliseconds. It is not a valid
+/// header name, so no release sends it and no client can set it.
+const CONTENT_WRITTEN: &str = "x-amz-:at";
+/// The stored header with [`VersionRecord::last_restore`]. It is hidden in the same way.
+const LAST_RESTORE: &str = "x-amz-:re";
 
 /// Where a version comes from. It is empty for a new file, and before format version 11.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,6 +77,40 @@ impl VersionRecord {
         self.lineage.renamed.as_ref().map_or(Dot::of(order), |renamed| renamed.body_of)
     }
 
+    fn header(&self, name: &str) -> Option<&str> {
+        self.attributes.headers.iter().find(|(found, _)| found == name).map(|(_, value)| value.as_str())
+    }
+
+    fn set_header(&mut self, name: &str, value: String) {
+        self.attributes.headers.retain(|(found, _)| found != name);
+        self.attributes.headers.push((name.to_owned(), value));
+    }
+
+    /// When the data was uploaded. That is before Last-Modified if a copy has changed only the metadata.
+    pub fn content_written(&self) -> Timestamp {
+        let noted = self.header(CONTENT_WRITTEN).and_then(|ms| u64::from_str_radix(ms, 16).ok());
+        noted.map_or(self.summary.modified, Timestamp)
+    }
+
+    pub(crate) fn note_content_written(&mut self, time: Timestamp) {
+        self.set_header(CONTENT_WRITTEN, format!("{:x}", time.0));
+    }
+
+    /// Names the change that last took this file out of the trash. The file may also live on under another key, so only
+    /// this and its identity together are unique.
+    pub fn last_restore(&self) -> Option<&str> {
+        self.header(LAST_RESTORE)
+    }
+
+    /// Does nothing if the client's own headers leave no space.
+    pub(crate) fn note_restore(&mut self, restore: Option<&str>) {
+        let Some(restore) = restore else { return };
+        self.set_header(LAST_RESTORE, restore.to_owned());
+        if !self.attributes.has_fitting_headers() {
+            self.attributes.headers.pop();
+        }
+    }
+
     /// When the version was written or renamed to its key, and so replaced the one before it.
     pub fn arrived(&self) -> Timestamp {
         let renamed = self.lineage.renamed.as_ref().map(|renamed| renamed.at);
@@ -86,7 +125,7 @@ impl VersionRecord {
 
     /// The key that the version had at a time, if it has been renamed since.
     pub fn former_key_at(&self, time: Timestamp) -> Option<&FormerKey> {
-        let existed = self.summary.modified < time && !self.summary.delete_marker;
+        let existed = self.content_written() < time && !self.summary.delete_marker;
         self.lineage.former_keys().iter().find(|former| existed && former.left >= time)
     }
 

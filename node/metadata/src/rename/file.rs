@@ -72,6 +72,9 @@ pub(crate) fn rename_file(rename: &RenameVersion, cx: &mut Execution<'_>) -> Dec
     };
     let stored = step.apply(cx)?;
     if rows.format_version() >= shares::FORMAT_VERSION {
+        if let Some(token) = rename.token {
+            super::tokens::note(bucket.id, token, to, cx.stamps.timestamp(), rows)?;
+        }
         let mut shares = ShareSet::load(&bucket, rows)?;
         shares.check_source([from, to], (rename.source, version), cx.stamps, rows)?;
         let file =

@@ -4,17 +4,15 @@ use bytes::Bytes;
 use mucura_types::BucketId;
 
 use super::conflicts;
-use crate::changes;
 use crate::command::{Execution, PutLocally, PutObject, SetMtime, WriteCondition};
 use crate::decide::Decided;
-use crate::decide::object::{self, check_attributes};
+use crate::decide::object;
 use crate::decide::version::Slot;
 use crate::overlay::Overlay;
-use crate::record::{BucketRecord, Lineage, MTIME_METADATA, ObjectAction, Renamed};
-use crate::rename::{Obstacle, renamable_bucket};
+use crate::record::{BucketRecord, MTIME_METADATA};
+use crate::rename::{renamable_bucket, replace_in_place};
 use crate::reply::Rejection;
 use crate::reply_type::StoredVersion;
-use crate::shares::ShareSet;
 
 /// Checks a condition against what this site has. Another site may accept the same, so the loser of a
 /// conflict with this write becomes a file.
@@ -38,32 +36,15 @@ pub(crate) fn put_locally(
     object::put(&put, (None, *file), cx.stamps, cx.rows)
 }
 
-/// Sites never merge user metadata, so the version is renamed to its own key. Other sites then replace it without
-/// fetching its data.
 pub(crate) fn set_mtime(set: &SetMtime, cx: &mut Execution<'_>) -> Decided {
-    let (stamps, rows) = (&mut *cx.stamps, cx.rows);
-    let bucket = renamable_bucket(set.bucket, false, rows)?;
-    let slot = Slot::open(&bucket, &set.key, rows)?;
+    let bucket = renamable_bucket(set.bucket, false, cx.rows)?;
+    let slot = Slot::open(&bucket, &set.key, cx.rows)?;
     let old = slot.current().filter(|_| slot.newest_order() == Some(set.version));
     let old = old.ok_or(Rejection::PreconditionFailed)?;
-    if Obstacle::of(old, stamps.settled()).is_some() {
-        return Err(Rejection::NotRenamable.into());
-    }
     let mut new = old.clone();
     let metadata = &mut new.attributes.user;
     metadata.retain(|(name, _)| name != MTIME_METADATA);
     metadata.push((MTIME_METADATA.to_owned(), set.seconds.to_string()));
     metadata.sort();
-    check_attributes(&set.key, &new.attributes)?;
-
-    let body_of = old.body_of(set.version);
-    let history = old.lineage.renamed.as_ref().and_then(|renamed| renamed.history.clone());
-    let renamed = Renamed { body_of, at: stamps.timestamp(), history, token: None, former_keys: Vec::new() };
-    new.lineage = Lineage { file: Some(old.file(set.version)), renamed: Some(Box::new(renamed)) };
-    new.inherit_keys(old, None);
-    ShareSet::load(&bucket, rows)?.check_source([&set.key, &set.key], (set.version, old), stamps, rows)?;
-    (new.merge, new.seen) = (None, slot.seen(stamps, rows)?);
-    slot.detach((set.version, old), stamps, rows)?;
-    slot.put(stamps.version_order(Some(set.version)), &new, ObjectAction::Put, Vec::new(), rows);
-    Ok(changes::close_rename(cx.origin, body_of, stamps, rows)?)
+    replace_in_place(&slot, (set.version, old), new, cx).map(drop)
 }

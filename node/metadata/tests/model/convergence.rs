@@ -81,7 +81,7 @@ fn step(renames: u32) -> impl Strategy<Value = Step> {
 }
 
 fn step_with_sync_clients() -> impl Strategy<Value = Step> {
-    let what = prop_oneof![3 => (0..9u8).prop_map(What::Save), 1 => Just(What::SetMtime), 2 => Just(What::RenameLoser)];
+    let what = prop_oneof![3 => (0..9u8).prop_map(What::Save), 1 => Just(What::SetMtime), 1 => Just(What::ReplaceMetadata), 2 => Just(What::RenameLoser)];
     prop_oneof![2 => step(3), 1 => (0..SITES, 0..2u8, what).prop_map(|(site, key, what)| Step::Change { site, key, what })]
 }
 

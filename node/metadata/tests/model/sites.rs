@@ -185,6 +185,7 @@ pub enum What {
     /// A sync client writes this content.
     Save(u8),
     SetMtime,
+    ReplaceMetadata,
     /// The first loser of a conflict gets a name that all sites choose alike.
     RenameLoser,
 }
@@ -301,6 +302,7 @@ impl World {
             What::Save(_) | What::SetMtime if format_version(&site.rows).unwrap() < sync::FORMAT_VERSION => {
                 return;
             }
+            What::ReplaceMetadata if format_version(&site.rows).unwrap() < 15 => return,
             What::Save(content) => {
                 PutLocally { put: plain_put(bucket, &name, content, <_>::default()), file: None }.into()
             }
@@ -312,6 +314,11 @@ impl World {
             _ if of_key.is_empty() => return,
             What::SetMtime => {
                 SetMtime { bucket, key: of_key[0].0.clone(), version: of_key[0].1, seconds: 7 }.into()
+            }
+            What::ReplaceMetadata => {
+                let (key, version, record) = of_key[0].clone();
+                let (owner, attributes, condition) = (record.summary.owner, <_>::default(), <_>::default());
+                mucura_metadata::ReplaceMetadata { bucket, key, version, owner, attributes, condition }.into()
             }
             What::DeleteVersion(which) => {
                 let (_, order, version) = which.get(&of_key);
@@ -326,7 +333,7 @@ impl World {
                 return;
             }
             Err(Rejection::NotRenamable | Rejection::PreconditionFailed)
-                if matches!(what, What::SetMtime | What::RenameLoser) =>
+                if matches!(what, What::SetMtime | What::ReplaceMetadata | What::RenameLoser) =>
             {
                 return;
             }
@@ -351,7 +358,7 @@ impl World {
         check_counters(&site.rows, [bucket]);
         check_folders(&old_rows, &site.rows, bucket);
         let after = site.marks(bucket);
-        if matches!(what, What::SetMtime | What::RenameLoser) {
+        if matches!(what, What::SetMtime | What::ReplaceMetadata | What::RenameLoser) {
             assert_eq!(
                 recount(&site.rows, bucket).unwrap().total(),
                 recount(&old_rows, bucket).unwrap().total()

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::{HeaderMap, HeaderName};
 use mucura_access::policy::Action;
-use mucura_metadata::{Origin, operations};
+use mucura_metadata::{Origin, Versioning, operations};
 use mucura_s3_wire::range::ByteSpan;
 use mucura_s3_wire::request::{self as wire, OBJECT_PART_LEN_MAX, UploadPartCopy};
 use mucura_s3_wire::xml::{self, CopyResult};
@@ -73,10 +73,17 @@ pub(crate) async fn copy_object(
     };
     let mut headers = HeaderMap::new();
     encryption::show_new(put.seal.as_ref(), &mut headers);
-    let mut body = open(call, &source, span, algorithm).await?;
-    let stored = match call.store_object(put, &mut body).await {
-        Ok(stored) => stored,
-        Err(error) => return Err(conditions::explain(call, &key, explain(error, body))),
+    let in_place = match source.can_keep_its_data(&key, request.checksum_algorithm) {
+        true => Box::pin(call.store().replace_metadata(&put, &source.object.info, call.deadline())).await,
+        false => Ok(None),
+    };
+    let stored = match in_place.map_err(|error| conditions::explain(call, &key, error.into()))? {
+        Some(stored) => stored,
+        None => {
+            let mut body = open(call, &source, span, algorithm).await?;
+            let stored = call.store_object(put, &mut body).await;
+            stored.map_err(|error| conditions::explain(call, &key, explain(error, body)))?
+        }
     };
     let document = xml::copy_object_result(&CopyResult {
         last_modified_ms: stored.modified.0,
@@ -133,6 +140,16 @@ struct Source {
 }
 
 impl Source {
+    /// Whether the copy replaces this source, and asks for no checksum that would have to be computed.
+    fn can_keep_its_data(&self, destination: &Key, wanted: Option<ChecksumAlgorithm>) -> bool {
+        let Object { bucket, key, info, .. } = &*self.object;
+        let summary = &info.record.summary;
+        let whole = summary.checksum.as_ref().filter(|_| summary.etag.parts.is_none());
+        (bucket.record.id, key) == (destination.bucket.record.id, &destination.name)
+            && bucket.record.versioning != Versioning::Enabled
+            && wanted.is_none_or(|wanted| whole.is_some_and(|checksum| checksum.algorithm == wanted))
+    }
+
     /// Sets the header for the version that was copied.
     fn show(&self, headers: &mut HeaderMap) {
         if self.object.bucket.keeps_versions() {

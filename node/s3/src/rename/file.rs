@@ -121,6 +121,10 @@ impl FileMove<'_> {
 
     async fn is_repeated(&self, call: &Call<'_>, bucket: &Bucket) -> Result<bool, Failure> {
         let Some(token) = self.token else { return Ok(false) };
+        if let Some(is_same) = call.fresh.is_same_rename(bucket.record.id, token, self.to).await? {
+            return if is_same { Ok(true) } else { Err(ErrorCode::IdempotencyParameterMismatch.into()) };
+        }
+        // A rename at another site, or before format version 15, has left its token only here.
         match call.destination_of_move(bucket, self.to).await?.and_then(|it| it.record.lineage.renamed?.token)
         {
             Some(stored) if stored == token => Ok(true),

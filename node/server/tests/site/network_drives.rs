@@ -194,3 +194,17 @@ async fn a_folder_is_replaced_only_on_request_and_goes_to_the_trash() {
     assert_eq!(alice.client.keys("user-alice").await, ["old/a"]);
     assert_eq!(alice.trash("user-alice").await, ["old/b"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_folder_replaces_an_empty_one_without_the_header_overwrite() {
+    let site = Site::start().await;
+    let (alice, tree) = crate::sync_tree::person(&site, "alice").await;
+    alice.client.put("/user-alice/first/a", "a").await;
+    for folder in ["/second", "/third"] {
+        tree.dav("MKCOL", folder).await.expect(201);
+    }
+    tree.move_to("/first", "/second").header("overwrite", "F").await.expect(412);
+    tree.move_to("/first", "/second").await.expect(204);
+    alice.client.move_to("/user-alice/second/", "/user-alice/third/").await.expect(204);
+    assert_eq!(alice.client.keys("user-alice").await, ["third/a"]);
+}

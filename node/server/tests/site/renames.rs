@@ -102,6 +102,15 @@ async fn rename_object_checks_its_conditions_and_can_be_repeated() {
     assert_eq!(client.keys("user-alice").await, ["b", "c"]);
     assert_eq!(client.get("/user-alice/b").await, b"a");
     assert_eq!(alice.trash("user-alice").await, ["b"]);
+
+    // The token outlives the file that it has renamed.
+    rename(client, "c", "d").header("x-amz-client-token", "late").await.expect(200);
+    client.put("/user-alice/c", "newer source").await;
+    client.put("/user-alice/d", "newer destination").await;
+    rename(client, "c", "d").header("x-amz-client-token", "late").await.expect(200);
+    assert_eq!(client.get("/user-alice/d").await, b"newer destination");
+    let elsewhere = rename(client, "c", "e").header("x-amz-client-token", "late");
+    elsewhere.await.expect_error(400, "IdempotencyParameterMismatch");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,21 +6,23 @@ use bytes::Bytes;
 use mucura_identity::renames_lifting_deny;
 use mucura_metadata::folders::{self, Folder, has_folders};
 use mucura_metadata::merge::Dot;
-use mucura_metadata::rename::{FORMAT_VERSION, earlier_versions};
+use mucura_metadata::rename::{FORMAT_VERSION, earlier_versions, is_same_rename};
 use mucura_metadata::shares::{self, CurrentFile, Departure, FolderMoves, Opening};
 use mucura_metadata::{
-    BucketRecord, ClientId, CompleteSave, Completion, CountFolders, Encryption, Links, ListPage, ListQuery,
-    ListedVersion, Origin, RenameVersion, StoredVersion, VacateByClient, VacatePath, VersionId, VersionPlace,
-    VersionRecord, View, accounts, current_version, format_version, has_keys, list_files, list_files_within,
-    version_at,
+    BucketRecord, ClientId, CompleteSave, Completion, CountFolders, Encryption, EncryptionMethod, Links,
+    ListPage, ListQuery, ListedVersion, Origin, Rejection, RenameVersion, ReplaceMetadata, StoredVersion,
+    VacateByClient, VacatePath, VersionId, VersionPlace, VersionRecord, View, accounts, current_version,
+    format_version, has_keys, list_files, list_files_within, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp};
 use tokio::time::Instant;
 
 use crate::encryption::KeyContext;
+use crate::encryption::encrypted::SealWith;
 use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
+use crate::objects::object::{ObjectInfo, PutObjectRequest, Stored};
 use crate::store::Store;
 
 /// A file that hides a folder, or a folder that hides a file, if an object were stored at some key.
@@ -72,6 +74,49 @@ impl Store {
             rename.wrapped_key = Some(self.node_keys().wrap_for(encryption, rename.bucket, keys)?);
         }
         self.metadata().gateway.once_from(origin, rename, deadline).await
+    }
+
+    /// Executes `put` as a copy of the object `source` onto itself, without moving data. Returns `None` if the data must
+    /// be copied, for example because the old version stays.
+    pub async fn replace_metadata(
+        &self,
+        put: &PutObjectRequest,
+        source: &ObjectInfo,
+        deadline: Instant,
+    ) -> Result<Option<Stored>, StoreError> {
+        let ObjectInfo { order: version, record } = source;
+        let is_same_encryption = match (record.attributes.encryption.as_ref().map(|it| &it.method), &put.seal)
+        {
+            (None, None) | (Some(EncryptionMethod::SseS3), Some(SealWith::Site)) => true,
+            (Some(EncryptionMethod::SseKms { key_id: old }), Some(SealWith::Kms { key_id })) => old == key_id,
+            _ => false,
+        };
+        let metadata = self.metadata();
+        if !is_same_encryption
+            || record.summary.storage_class != put.attributes.storage_class
+            || metadata.look_up(format_version).await? < shares::FORMAT_VERSION
+        {
+            return Ok(None);
+        }
+        let command = ReplaceMetadata {
+            bucket: put.bucket,
+            key: put.key.clone().into(),
+            version: *version,
+            owner: put.owner,
+            attributes: put.attributes.clone(),
+            condition: put.condition.clone(),
+        };
+        match metadata.gateway.once_from(put.origin.clone(), command, deadline).await {
+            Ok(StoredVersion { order, modified, null }) => Ok(Some(Stored::new(
+                order,
+                modified,
+                null,
+                record.summary.etag,
+                record.summary.checksum.clone(),
+            ))),
+            Err(StoreError::Rejected(Rejection::NotRenamable | Rejection::BucketRecovers)) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Ends the shares, links and folder records of a path that a person has deleted. If a file was moved by copying,
@@ -141,6 +186,17 @@ impl Store {
 }
 
 impl Fresh {
+    /// `None` unless a recent rename has had this client token. Otherwise, whether its parameters were the same.
+    pub async fn is_same_rename(
+        &self,
+        bucket: BucketId,
+        token: [u8; 16],
+        to: &str,
+    ) -> Result<Option<bool>, StoreError> {
+        let to = to.to_owned();
+        self.read(move |view| is_same_rename(view, bucket, token, to.as_bytes())).await
+    }
+
     pub fn site(&self) -> SiteId {
         self.store.site()
     }

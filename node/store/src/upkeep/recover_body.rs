@@ -109,7 +109,7 @@ pub(super) fn versions_like(
         !summary.delete_marker
             && match note.of {
                 BodyOf::OtherSite => order.site != own || (is_import && note.size == Some(summary.size)),
-                BodyOf::Moved { .. } => summary.modified == note.begun,
+                BodyOf::Moved { .. } => version.content_written() == note.begun,
                 BodyOf::Part { .. } => was_lost && summary.etag.parts.is_some(),
                 BodyOf::Object(_) => {
                     was_lost

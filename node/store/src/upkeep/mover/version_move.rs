@@ -202,7 +202,7 @@ impl VersionMover {
             _ => None,
         };
         let note = BodyNote {
-            begun: version.summary.modified,
+            begun: version.content_written(),
             size: Some(piece.size),
             salt: piece.seal.map(|seal| seal.salt),
             of: BodyOf::Moved { body: piece.body, attributes },

@@ -38,7 +38,7 @@ impl Rank {
         }
         // A version that was restored or imported is older than its order.
         let written =
-            trashed(view, bucket, place)?.map_or(aged.removed, |found| found.version.summary.modified);
+            trashed(view, bucket, place)?.map_or(aged.removed, |found| found.version.content_written());
         let lifetime_ms = aged.removed.since_ms(written);
         let is_deleted = || {
             let last = list_trash(view, bucket, key, None, 1)?.pop();
