@@ -101,3 +101,18 @@ def test_a_member_is_mailed_a_week_before_her_groups_lapse(new_demo, folder):
             demo.start()
             wait_for(lambda: server.mails, 60, "a mail arrives")
         assert "ends in 5 days:\n\n- juno\n" in server.take("marie@example.org").replace("\r", "")
+
+
+def test_a_server_that_refuses_to_relay_fails_the_test_until_it_relays_again(new_demo):
+    def findings():
+        return demo.ctl().attempt("doctor").stdout
+
+    with MailServer() as server:
+        demo = new_demo(nodes=1, environment=server.environment())
+        demo.log.announce(MAIL_FAILS, Provoked("an outside service cannot be used"))
+        server.recipient_reply = b"550 5.1.1 no such user"
+        assert not invite(demo, "ada")["mailed"] and "no such user" not in findings()
+        server.recipient_reply = b"554 5.7.1 Relay access denied"
+        assert not invite(demo, "bob")["mailed"] and "Relay access denied" in findings()
+        server.recipient_reply = b"250 ok"
+        assert "Relay access denied" not in findings() and not server.mails

@@ -36,6 +36,8 @@ class _Session(socketserver.StreamRequestHandler):
             if not (confirmation := (self.server.confirmations or [b"250 ok"]).pop(0)):
                 raise ConnectionAbortedError
             self.reply(confirmation)
+        elif verb == b"RCPT":
+            self.reply(self.server.recipient_reply)
         else:
             self.reply({b"QUIT": b"221 bye", b"AUTH": b"235 ok"}.get(verb, b"250 ok"))
 
@@ -58,6 +60,7 @@ class MailServer(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), _Session)
         self.security, self.certificate = security, certificate
         self.mails, self.commands, self.confirmations, self.may_greet = [], [], [], threading.Event()
+        self.recipient_reply = b"250 ok"
         self.may_greet.set()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

@@ -30,7 +30,7 @@ impl Work for WarnMembers {
         }
         for (lapse, to) in or_later(service.read(lapses::unwarned).await)?.unwrap_or_default() {
             let text = text(&lapse, service.now(), service.config().console_url.as_deref());
-            let Some(receipt) = service.mail(&to, "Please sign in to keep your groups", text) else {
+            let Some(receipt) = service.mail_once(&to, "Please sign in to keep your groups", text) else {
                 continue;
             };
             if matches!(receipt.await, Ok(Ok(()) | Err(MailError::Unconfirmed))) {

@@ -9,7 +9,7 @@ use mucura_identity::{Principal, addresses, users};
 use tokio::time::{Instant, timeout};
 
 use crate::error::ServiceError;
-use crate::outbox::{Mail, Receipt};
+use crate::outbox::{Mail, MailError, Receipt};
 use crate::service::AccountService;
 
 const APPROVERS_MAX: usize = 20;
@@ -21,10 +21,19 @@ const RECEIPT_TIMEOUT: Duration = Duration::from_secs(5);
 impl AccountService {
     /// Sends a mail in the background. Returns `None` if it will not be sent.
     pub(crate) fn mail(&self, to: &str, subject: &str, text: String) -> Option<Receipt> {
+        self.enqueue(to, subject, text, true)
+    }
+
+    /// As [`Self::mail`], for a job that repeats a mail itself.
+    pub(crate) fn mail_once(&self, to: &str, subject: &str, text: String) -> Option<Receipt> {
+        self.enqueue(to, subject, text, false)
+    }
+
+    fn enqueue(&self, to: &str, subject: &str, text: String, retries: bool) -> Option<Receipt> {
         let mailer = self.config().mailer.clone().filter(|_| !to.is_empty())?;
         let subject = format!("[{}] {subject}", self.config().site_name);
         let id = format!("{}.{:x}", self.now().0, self.0.runtime.entropy.number().unwrap_or_default());
-        self.0.outbox.add(mailer, Mail { id, to: to.to_owned(), subject, text })
+        self.0.outbox.add(mailer, Mail { id, to: to.to_owned(), subject, text }, retries)
     }
 
     /// The link of an invitation; `None` if this node has no console.
@@ -62,6 +71,7 @@ impl AccountService {
     ) -> Result<(), String> {
         let receipt = self.mail(to, subject, text).ok_or("too many mails are waiting")?;
         match timeout(RECEIPT_TIMEOUT, receipt).await {
+            Ok(Ok(Err(MailError::Deferred(reason)))) => Err(format!("{reason}; the node will try again")),
             Ok(Ok(sent)) => sent.map_err(|error| error.to_string()),
             _ => Err("the mail server is slow; the node is still trying".to_owned()),
         }

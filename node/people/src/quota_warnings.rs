@@ -36,7 +36,7 @@ impl Work for WarnOwners {
             for to in or_later(service.read(move |accounts| groups::addresses(accounts, owner)).await)?
                 .unwrap_or_default()
             {
-                let Some(receipt) = service.mail(&to, &subject, text.clone()) else { continue };
+                let Some(receipt) = service.mail_once(&to, &subject, text.clone()) else { continue };
                 is_sent |= matches!(receipt.await, Ok(Ok(()) | Err(MailError::Unconfirmed)));
             }
             // A warning that the mail server did not take is tried again in the next round.

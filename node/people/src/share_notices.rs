@@ -35,7 +35,7 @@ impl NotifyOwners {
         let (text, mut is_sent) =
             (text(shares, service.config().console_url.as_deref()), addresses.is_empty());
         for to in addresses {
-            let Some(receipt) = service.mail(&to, "Please confirm your suspended shares", text.clone())
+            let Some(receipt) = service.mail_once(&to, "Please confirm your suspended shares", text.clone())
             else {
                 continue;
             };

@@ -1,5 +1,6 @@
 //! Sends mail through an SMTP server.
 
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -51,6 +52,8 @@ pub struct SmtpMailer {
     login: Option<Credentials>,
     from: Mailbox,
     host_name: String,
+    /// The last recipient, if the server has refused to relay to it. The test of the server asks for it again.
+    not_relayed: Mutex<Option<Address>>,
 }
 
 impl SmtpMailer {
@@ -72,7 +75,15 @@ impl SmtpMailer {
             host_name = format!("{host_name}.{}", from.email.domain());
         }
         let login = login.map(|(user, password)| Credentials::new(user, password));
-        Ok(Self { server: (host, port), security, tls: tls.build()?, login, from, host_name })
+        Ok(Self {
+            server: (host, port),
+            security,
+            tls: tls.build()?,
+            login,
+            from,
+            host_name,
+            not_relayed: Mutex::default(),
+        })
     }
 
     async fn connect(&self) -> anyhow::Result<AsyncSmtpConnection> {
@@ -97,6 +108,25 @@ impl SmtpMailer {
         Ok(connection)
     }
 
+    async fn name_recipient(&self, connection: &mut AsyncSmtpConnection, to: Address) -> anyhow::Result<()> {
+        let reply = in_time(connection.command(commands::Rcpt::new(to.clone(), Vec::new()))).await;
+        *self.not_relayed.lock().unwrap_or_else(PoisonError::into_inner) =
+            reply.as_ref().is_err_and(refuses_to_relay).then_some(to);
+        reply.map(drop)
+    }
+
+    async fn test(&self) -> anyhow::Result<()> {
+        let to = self.not_relayed.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let needs_utf8 = to.iter().chain([&self.from.email]).any(|address| !address.to_string().is_ascii());
+        let mut connection = self.begin_mail(needs_utf8).await?;
+        let named = match to {
+            Some(to) => self.name_recipient(&mut connection, to).await,
+            None => Ok(()),
+        };
+        timeout(QUIT_TIMEOUT, connection.abort()).await.ok();
+        named.or_else(|error| if refuses_to_relay(&error) { Err(error) } else { Ok(()) })
+    }
+
     /// Does everything up to the data. If this fails, the mail has certainly not been sent.
     async fn prepare(&self, mail: Mail) -> anyhow::Result<(AsyncSmtpConnection, Message)> {
         let (from, to): (_, Address) = (self.from.email.clone(), mail.to.parse()?);
@@ -108,22 +138,36 @@ impl SmtpMailer {
             .header(ContentType::TEXT_PLAIN)
             .body(mail.text)?;
         let mut connection = self.begin_mail(!format!("{from}{to}").is_ascii()).await?;
-        in_time(connection.command(commands::Rcpt::new(to, Vec::new()))).await?;
+        self.name_recipient(&mut connection, to).await?;
         in_time(connection.command(commands::Data)).await?;
         Ok((connection, message))
     }
 
     async fn deliver(&self, mail: Mail) -> Result<(), MailError> {
-        let (mut connection, message) =
-            self.prepare(mail).await.map_err(|error| MailError::NotSent(error.to_string()))?;
+        let (mut connection, message) = self.prepare(mail).await.map_err(|error| not_sent(&error))?;
         let confirmed = timeout(CONFIRMATION_TIMEOUT, connection.message(&message.formatted())).await;
         timeout(QUIT_TIMEOUT, connection.abort()).await.ok();
         match confirmed {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(error)) if error.status().is_some() => Err(MailError::NotSent(error.to_string())),
+            Ok(Err(error)) if error.status().is_some() => Err(not_sent(&error.into())),
             Ok(Err(_)) | Err(_) => Err(MailError::Unconfirmed),
         }
     }
+}
+
+fn not_sent(error: &anyhow::Error) -> MailError {
+    match error.downcast_ref().is_some_and(smtp::Error::is_transient) {
+        true => MailError::Deferred(error.to_string()),
+        false => MailError::NotSent(error.to_string()),
+    }
+}
+
+/// No reply code means just this, but Postfix, Exim, Sendmail and Exchange all use the word.
+fn refuses_to_relay(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<smtp::Error>().is_some_and(|reply| {
+        let text = reply.to_string().to_lowercase();
+        text.contains("relay") && !text.contains("user unknown")
+    })
 }
 
 async fn in_time<T>(command: impl Future<Output = Result<T, smtp::Error>>) -> anyhow::Result<T> {
@@ -136,12 +180,6 @@ impl Mailer for SmtpMailer {
     }
 
     fn check(&self) -> BoxFuture<'_, Result<(), MailError>> {
-        Box::pin(async move {
-            let needs_utf8 = !self.from.email.to_string().is_ascii();
-            let begun = self.begin_mail(needs_utf8).await;
-            let mut connection = begun.map_err(|error| MailError::NotSent(error.to_string()))?;
-            timeout(QUIT_TIMEOUT, connection.abort()).await.ok();
-            Ok(())
-        })
+        Box::pin(async { self.test().await.map_err(|error| MailError::NotSent(error.to_string())) })
     }
 }
