@@ -64,6 +64,15 @@ def test_the_distance_benchmark_runs_both_clients(folder):
 
 
 @pytest.mark.root
+def test_the_benchmark_of_a_lossy_link_prints_its_table(folder):
+    options = ["--round-trip-ms=20", "--loss=5", "--size-mb=16", f"--dir={folder}"]
+    table = output_of("lossy_link", *options)
+    assert re.search(
+        r"^\| 5 % \| \d+ \| \d+ \| [\d.]+ \| [\d.]+ % \|$.*beside the replication", table, re.M | re.S
+    ), table
+
+
+@pytest.mark.root
 def test_the_comparison_runs_with_jumbo_frames(folder):
     options = ["--mtu=9000", "--workloads=get-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"]
     table = output_of("compare", "--stores", f"--build={binary('mucura')}", *options)
