@@ -307,7 +307,7 @@ install_full_tier() {
     PATH=$OTHER_STORES/bin:$PATH
     export MUCURA_WHOLE_BROWSER=1 MUCURA_RECENT_RCLONE=$RECENT_RCLONE/bin
     once install install_tools && install_python tests/requirements-full.txt && install_js && install_provider &&
-        install_rucio && install_nc_py_api
+        install_rucio && install_nc_py_api && install_analysis_tools
 }
 
 prepare_full_tier() {

@@ -223,6 +223,17 @@ install_nc_py_api() {
         echo "$version" >"$folder/installed"
 }
 
+# Installs the programs of docs/users/analysis.md. tests/clients/test_analysis.py looks for them here.
+install_analysis_tools() {
+    local folder=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/analysis wanted
+    wanted=$(sha256sum <tests/clients/analysis.txt)
+    [[ $(cat "$folder/installed" 2>/dev/null) == "$wanted" ]] && return
+    python3 -m venv --clear "$folder" &&
+        "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile \
+            --requirement tests/clients/analysis.txt &&
+        echo "$wanted" >"$folder/installed"
+}
+
 # Installs the AWS SDK for JavaScript into the user's cache. Without npm, its tests are skipped.
 install_js() {
     install_npm tests/clients/js "${MUCURA_JS:-${XDG_CACHE_HOME:-$HOME/.cache}/mucura/js-sdk}" MUCURA_JS_MODULES
