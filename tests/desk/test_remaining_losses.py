@@ -132,3 +132,18 @@ def test_after_nested_renames_the_client_misplaces_a_file_that_was_listed_correc
 
     synchronise(fresh := ada.computer(CURRENT))
     assert fresh.files() == ada.files() == {"d/b/x": b"new", "d/c/x": b"old"} | UNTOUCHED
+
+
+def test_a_new_local_folder_with_the_name_of_a_renamed_one_changes_no_request(ada, relay, folder):
+    """One computer follows the rename, and uploads its file. The other deletes the old folder instead."""
+    sent = []
+    for files in ({"notes/new": b"new"}, {"plans/new": b"new", "notes/other": b"unsent"}):
+        owner = Desk.new(ada.demo, folder)
+        owner.put({"notes/": b""})
+        synchronise(laptop := owner.computer(CURRENT, relay.url))
+        for path, data in files.items():
+            laptop.write(path, data)
+        assert owner.rename("notes/", "plans/").ok
+        sent.append([head[0].replace(owner.name, "") for head in requests_of_run(relay, laptop)])
+        assert laptop.files() == owner.files() == {"plans/new": b"new"} | UNTOUCHED
+    assert sent[0] == sent[1]
