@@ -241,8 +241,9 @@ def test_both_sites_write_while_the_line_between_them_is_cut(folder: Path) -> No
         for number in range(SHARED_KEYS):
             here.put_object(Bucket=BUCKET, Key=f"shared/{number}", Body=b"old")
         arrives("both have the objects", lambda: status(here, f"shared/{SHARED_KEYS - 1}") == "COMPLETED")
-        assert code(there.put_object, Key="lock", Body=b"", IfNoneMatch="*") == "ServiceUnavailable"
+        assert code(there.put_object, Key="shared/0", Body=b"", IfNoneMatch="*") == "PreconditionFailed"
         with lines.cut():
+            assert code(there.put_object, Key="shared/1", Body=b"", IfNoneMatch="*") == "ServiceUnavailable"
             for name, s3 in zip(("lyon", "beijing"), sites, strict=True):
                 for number in range(SHARED_KEYS):
                     # Each site leaves some alone, deletes some, and writes some anew.

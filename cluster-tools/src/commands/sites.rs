@@ -52,7 +52,7 @@ pub(crate) enum SitesCommand {
     Returns,
     /// Lists the buckets, objects and settings that were lost with another site, or by a takeover.
     Losses,
-    /// Tests the WAN link to another site, and shows which firewall rules are missing.
+    /// Measures the speed, loss and packet size of the WAN link to another site, and shows which firewall rules are missing.
     Check {
         /// Name or number of the other site.
         site: String,
@@ -286,11 +286,20 @@ pub(super) fn lag(lag: &Lag) -> [String; 3] {
 }
 
 /// The table of the lines to a site, and what to do about those that do not work well.
+const BYTES_PER_MBIT: u64 = 125_000;
+/// A firewall's usual limit of 1,000 packets a second allows less than this.
+const SPEED_LOW_MBIT: u64 = 12;
+/// The test fills the link, and so causes some loss itself.
+const TEST_LOSS_PER_MILLE: u64 = 30;
+
 fn lines_and_advice(answer: &Lines, site: &str) -> String {
-    let mut table = Table::new(&["NODE", "ADDRESS", "ROUND TRIP", "DATAGRAMS", "LOST", "MTU"]);
+    let mut table =
+        Table::new(&["NODE", "ADDRESS", "ROUND TRIP", "DATAGRAMS", "LOST", "MTU", "SPEED", "LOSS IN TEST"]);
     let mut advice = Vec::new();
     for line in &answer.lines {
         let times = line.least_ms.zip(line.most_ms).map(|(least, most)| format!("{least} to {most} ms"));
+        let test = line.test_lost.zip(line.test_sent);
+        let per_mille = test.and_then(|(lost, sent)| lost.saturating_mul(1000).checked_div(sent));
         table.row([
             line.node.to_string(),
             line.address.clone(),
@@ -298,6 +307,8 @@ fn lines_and_advice(answer: &Lines, site: &str) -> String {
             line.sent.to_string(),
             line.lost.to_string(),
             or_dash(line.mtu.map(|mtu| format!("{mtu} B"))),
+            or_dash(line.bytes_per_s.map(|bytes| format!("{} Mbit/s", bytes / BYTES_PER_MBIT))),
+            or_dash(per_mille.map(|share| format!("{}.{} %", share / 10, share % 10))),
         ]);
         if let Some(failure) = &line.failure {
             advice.push(format!(
@@ -305,9 +316,17 @@ fn lines_and_advice(answer: &Lines, site: &str) -> String {
                  node is running, and that the firewalls of both sites allow UDP to {}, and its replies.\n",
                 line.node, line.address
             ));
-        } else if line.lost.saturating_mul(LOSS_SHARE) > line.sent {
+        } else if per_mille
+            .map_or(line.lost.saturating_mul(LOSS_SHARE) > line.sent, |share| share > TEST_LOSS_PER_MILLE)
+        {
             advice.push(format!(
-                "More than 1 % of the datagrams to node {} are lost: contact the operator of the WAN link.\n",
+                "Many datagrams to node {} are lost: contact the operator of the WAN link.\n",
+                line.node
+            ));
+        }
+        if line.bytes_per_s.is_some_and(|bytes| bytes < SPEED_LOW_MBIT * BYTES_PER_MBIT) {
+            advice.push(format!(
+                "The link to node {} is slow. If it is idle and should be faster, check that no firewall limits the rate of UDP packets.\n",
                 line.node
             ));
         }

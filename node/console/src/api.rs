@@ -120,7 +120,10 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     visit.service().note_use(&caller);
     let is_manager = caller.groups.iter().any(|membership| membership.role == GroupRole::Manager);
     let result = match route.role == Role::User || (route.role == Role::GroupManager && is_manager) {
-        true => (route.run)(visit, caller.clone()).await,
+        true => match (route.run)(visit, caller.clone()).await {
+            Err(error) => Box::pin(visit.forward(name, &caller, error)).await,
+            done => done,
+        },
         false => {
             Err(AccountError::Forbidden(Message::because("RoleNeeded", "you are not a manager of any group"))
                 .into())
@@ -130,7 +133,12 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     if is_noted && (route.is_well_formed)(&visit.body) {
         let request =
             serde_json::from_slice(&visit.body).ok().filter(Value::is_object).map(without_passwords);
-        visit.note(route.name, Some(&caller), request, result.as_ref().err());
+        let refused_at_home =
+            result.as_ref().ok().map(Response::status).filter(|status| !status.is_success());
+        let refused_at_home = refused_at_home.map(|status| {
+            AccountError::Conflict(format!("the home site has responded with {status}").into()).into()
+        });
+        visit.note(route.name, Some(&caller), request, result.as_ref().err().or(refused_at_home.as_ref()));
     } else if is_noted {
         // A password could be anywhere in such a body, and the parser's error quotes it.
         let malformed = AccountError::Invalid("the request is malformed".into()).into();
@@ -158,6 +166,9 @@ fn without_passwords(mut request: Value) -> Value {
 
 async fn caller(visit: &Visit, name: &str) -> Result<Principal, ServiceError> {
     let forbidden = |message: &str| ServiceError::from(AccountError::Forbidden(message.into()));
+    if let Some(forwarded) = visit.forwarded() {
+        return Ok(Principal::clone(&forwarded.signer.as_ref().ok_or(AccountError::NotSignedIn)?.principal));
+    }
     if let Some(authorization) = visit.header(header::AUTHORIZATION) {
         let bearer =
             authorization.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));

@@ -16,6 +16,8 @@ use crate::visit::Visit;
 struct Line<'a> {
     time: String,
     address: Option<IpAddr>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    forwarded_by: Option<&'a str>,
     user: Option<&'a str>,
     user_id: Option<String>,
     operation: &'a str,
@@ -56,8 +58,17 @@ impl Visit {
         let Some(log) = &self.console.config.audit else { return };
         let (now_ms, error) = (self.service().now().0, error.map(|error| redact(&error.to_string())));
         let request = request.map(redact_json);
-        let line =
-            Line { time: iso8601(now_ms), address: self.address(), user, user_id, operation, request, error };
+        let forwarded_by = self.forwarded().map(|caller| caller.site.as_str());
+        let line = Line {
+            time: iso8601(now_ms),
+            address: self.address(),
+            forwarded_by,
+            user,
+            user_id,
+            operation,
+            request,
+            error,
+        };
         match user {
             Some(_) => log.note(&line),
             None => log.note_stranger(now_ms, &line),

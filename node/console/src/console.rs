@@ -11,10 +11,12 @@ use mucura_access::policy::Network;
 use mucura_admin_api::self_service::{DEVICE_PATH, PATH_PREFIX, TOKEN_PATH};
 use mucura_dav::Dav;
 use mucura_people::{AccountService, CALLBACK_PATH, CERTIFICATE_PATH};
+use mucura_store::ForwardedRequests;
 use mucura_telemetry::AuditLog;
 use mucura_types::{NodeId, SiteId};
 use tokio::sync::Semaphore;
 
+use crate::forwarded::FromOtherSites;
 use crate::language::{LANGUAGE_COOKIE, Language};
 use crate::operator::AdminApi;
 use crate::visit::Visit;
@@ -61,14 +63,23 @@ pub struct Console {
 }
 
 impl Console {
-    pub fn router(
+    pub fn new(
         config: ConsoleConfig,
         service: AccountService,
         dav: Dav,
         admin: Arc<dyn AdminApi>,
-    ) -> Router {
+    ) -> Arc<Self> {
         let zip_memory = Arc::new(Semaphore::new(zip::DIRECTORY_BYTES_MAX));
-        Router::new().fallback(serve).with_state(Arc::new(Self { config, service, dav, admin, zip_memory }))
+        Arc::new(Self { config, service, dav, admin, zip_memory })
+    }
+
+    pub fn router(self: &Arc<Self>) -> Router {
+        Router::new().fallback(serve).with_state(self.clone())
+    }
+
+    /// What serves the requests that linked sites forward. It does not need the console's port.
+    pub fn for_other_sites(self: &Arc<Self>) -> Arc<dyn ForwardedRequests> {
+        Arc::new(FromOtherSites(self.clone()))
     }
 
     /// Adds the console's page for certificates, its style sheet and the storage resource report to the router of the grid port.

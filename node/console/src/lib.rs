@@ -21,6 +21,7 @@ mod device;
 mod error;
 mod explain;
 mod files;
+mod forwarded;
 mod gateway;
 mod language;
 mod layout;

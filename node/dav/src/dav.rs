@@ -45,6 +45,11 @@ impl Dav {
         Router::new().fallback(serve).with_state(self.drive.clone())
     }
 
+    /// Serves a request as the S3 endpoint does.
+    pub fn serve_s3(&self, request: Request) -> BoxFuture<'static, Response> {
+        self.files().s3().serve(request, self.drive.clone())
+    }
+
     /// Serves a request to the sync endpoint.
     pub fn serve_sync(&self, request: Request) -> BoxFuture<'static, Response> {
         Box::pin(sync::serve(self.sync.clone(), request))

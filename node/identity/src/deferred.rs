@@ -1,15 +1,16 @@
 //! Stores a caller's credential for work that outlasts the request, such as the rename of a large folder.
+//! A forwarded request names its caller in the same way.
 
 use mucura_types::{SiteId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Accounts;
 use crate::authenticate::of_contents;
-use crate::error::AccountError;
-use crate::principal::{CredentialKind, Principal};
+use crate::error::{AccountError, Denial};
+use crate::principal::{CredentialKind, Principal, ROOT_USER};
 use crate::sessions::Token;
 
-/// A credential without its secret. Only the site's own metadata may hold it, because nothing signs it.
+/// A credential without its secret. Nothing signs it, so it may come only from the site's own metadata or a linked site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeferredCredential {
     site: SiteId,
@@ -42,6 +43,20 @@ impl DeferredCredential {
     /// As [`Self::principal`], for work that only a person who is signed in can begin.
     pub fn person(self, accounts: &Accounts<'_>) -> Result<Option<Principal>, AccountError> {
         self.principal_as(accounts, CredentialKind::LoginKey)
+    }
+
+    /// The caller of a request that a linked site has forwarded. If `is_person`, that site's sign-in counts here.
+    pub fn forwarded(self, accounts: &Accounts<'_>, is_person: bool) -> Result<Principal, AccountError> {
+        let found = match self.token.user {
+            ROOT_USER => None,
+            _ if is_person => self.person(accounts)?,
+            _ => self.principal(accounts)?,
+        };
+        let mut caller = found.ok_or(Denial::TokenRevoked)?;
+        if is_person {
+            caller.credential.site = accounts.site;
+        }
+        Ok(caller)
     }
 
     fn principal_as(

@@ -139,13 +139,12 @@ impl Member {
         let sites = match config.sites_listen {
             Some(listen) => {
                 let far = start_mesh(listen, Some(Limits::between_sites()), &papers, runtime, sockets)?;
-                let parts = (far, sockets.clone());
                 Some(Sites::start(
                     (papers.membership.site, papers.membership.node),
                     runtime,
                     consensus.clone(),
                     store.clone(),
-                    parts,
+                    far,
                 ))
             }
             None => None,

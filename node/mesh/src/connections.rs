@@ -51,6 +51,8 @@ pub struct PeerState {
     pub mtu: Option<u16>,
     /// The longest datagrams of its most limited connection, among those on which longer ones were tried and lost.
     pub limited_mtu: Option<u16>,
+    /// The smallest UDP payload of the connections whose longer datagrams have stopped arriving. Idle ones do not notice that.
+    pub shrunk_mtu: Option<u16>,
     /// Datagrams sent on its present connections, and how many of them were lost.
     pub sent: u64,
     pub lost: u64,
@@ -163,6 +165,7 @@ impl Connections {
             bytes_out: past.map_or(0, |p| p.1),
             mtu: None,
             limited_mtu: None,
+            shrunk_mtu: None,
             sent: 0,
             lost: 0,
         };
@@ -183,6 +186,9 @@ impl Connections {
             state.mtu = state.mtu.max(Some(stats.path.current_mtu));
             if stats.path.lost_plpmtud_probes >= PROBES_PER_SIZE {
                 state.limited_mtu = Some(stats.path.current_mtu.min(state.limited_mtu.unwrap_or(u16::MAX)));
+            }
+            if stats.path.black_holes_detected > 0 {
+                state.shrunk_mtu = Some(stats.path.current_mtu.min(state.shrunk_mtu.unwrap_or(u16::MAX)));
             }
             state.sent += stats.path.sent_packets;
             state.lost += stats.path.lost_packets;

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use mucura_runtime::{BoxFuture, Runtime};
+use mucura_runtime::Runtime;
 use quinn::{Connection, Endpoint};
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::debug;
@@ -43,59 +43,68 @@ pub async fn join(
     deadline: Instant,
 ) -> Result<Bytes, CallError> {
     let contact = token.contact().map_err(|e| CallError::Unreachable { reason: e.to_string() })?;
-    ask(contact, token.ca_fingerprint(), request, runtime, sockets, deadline).await
+    let limits = Limits::default();
+    let seeds = Seeds::draw(runtime.entropy.as_ref()).map_err(unready)?;
+    let mut secret = [0; 32];
+    runtime.entropy.fill(&mut secret).map_err(|e| unready(StartError::Entropy(e)))?;
+    let any = match contact {
+        SocketAddr::V4(_) => SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)),
+        SocketAddr::V6(_) => SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)),
+    };
+    let in_bind = |source| unready(StartError::Socket { addr: any, source });
+    let socket = sockets.bind(any, limits.socket_buffer).map_err(in_bind)?;
+    let config = seeds.endpoint(limits.mtu, &secret).map_err(unready)?;
+    let socket = Arc::new(BatchingSocket { socket, mtu: limits.mtu });
+    let endpoint =
+        Endpoint::new_with_abstract_socket(config, None, socket.clone(), socket).map_err(in_bind)?;
+    let transports = Transports::new(&limits, sockets.is_simulated()).map_err(unready)?;
+    let stranger = Stranger { endpoint: &endpoint, seeds: &seeds, transports: &transports, runtime };
+    let answer = stranger.ask(contact, token.ca_fingerprint(), request, deadline).await;
+    endpoint.close(codes::SHUTDOWN, b"done");
+    // Waits until the close has been sent. It does not matter whether it
+    // arrives.
+    timeout_at(deadline.min(Instant::now() + limits.connect_timeout), endpoint.wait_idle()).await.ok();
+    answer
 }
 
-/// Sends `request` to a node that does not know this machine yet, and returns its answer. The node must show a certificate of
-/// the CA with this fingerprint.
-///
-/// # Errors
-/// As [`join`].
-pub fn ask<'a>(
-    contact: SocketAddr,
-    ca_fingerprint: [u8; 32],
-    request: Bytes,
-    runtime: &'a Runtime,
-    sockets: &'a SocketFactory,
-    deadline: Instant,
-) -> BoxFuture<'a, Result<Bytes, CallError>> {
-    Box::pin(async move {
-        let unready = |e: StartError| CallError::Unreachable { reason: e.to_string() };
-        let limits = Limits::default();
-        let seeds = Seeds::draw(runtime.entropy.as_ref()).map_err(unready)?;
-        let mut secret = [0; 32];
-        runtime.entropy.fill(&mut secret).map_err(|e| unready(StartError::Entropy(e)))?;
-        let any = match contact {
-            SocketAddr::V4(_) => SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)),
-            SocketAddr::V6(_) => SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)),
-        };
-        let in_bind = |source| unready(StartError::Socket { addr: any, source });
-        let socket = sockets.bind(any, limits.socket_buffer).map_err(in_bind)?;
-        let config = seeds.endpoint(limits.mtu, &secret).map_err(unready)?;
-        let socket = Arc::new(BatchingSocket { socket, mtu: limits.mtu });
-        let endpoint =
-            Endpoint::new_with_abstract_socket(config, None, socket.clone(), socket).map_err(in_bind)?;
-        let crypto = tls::joiner(ca_fingerprint, runtime.clock.clone()).map_err(|e| unready(e.into()))?;
-        let transports = Transports::new(&limits, sockets.is_simulated()).map_err(unready)?;
-        let mut client = seeds.client(crypto);
-        client.transport_config(transports.towards(contact));
+fn unready(error: StartError) -> CallError {
+    CallError::Unreachable { reason: error.to_string() }
+}
 
+/// An endpoint that dials without a certificate.
+pub(crate) struct Stranger<'a> {
+    pub(crate) endpoint: &'a Endpoint,
+    pub(crate) seeds: &'a Seeds,
+    pub(crate) transports: &'a Transports,
+    pub(crate) runtime: &'a Runtime,
+}
+
+impl Stranger<'_> {
+    pub(crate) async fn ask(
+        &self,
+        contact: SocketAddr,
+        ca_fingerprint: [u8; 32],
+        request: Bytes,
+        deadline: Instant,
+    ) -> Result<Bytes, CallError> {
+        let crypto =
+            tls::joiner(ca_fingerprint, self.runtime.clock.clone()).map_err(|e| unready(e.into()))?;
+        let mut client = self.seeds.client(crypto);
+        client.transport_config(self.transports.towards(contact));
         let ask = async {
             // The name is not checked, because it is not known here; the
             // fingerprint is.
-            let connecting = endpoint
+            let connecting = self
+                .endpoint
                 .connect_with(client, contact, "contact.mucura")
                 .map_err(|e| CallError::Unreachable { reason: e.to_string() })?;
             let connection = connecting.await.map_err(|e| connect_error(&e))?;
-            exchange(&connection, JOIN_METHOD, request, deadline, JOIN_BYTES_MAX).await
+            let answer = exchange(&connection, JOIN_METHOD, request, deadline, JOIN_BYTES_MAX).await;
+            connection.close(codes::SHUTDOWN, b"done");
+            answer
         };
-        let answer = timeout_at(deadline, ask).await.unwrap_or(Err(CallError::Timeout));
-        endpoint.close(codes::SHUTDOWN, b"done");
-        // Waits until the close has been sent. It does not matter whether it
-        // arrives.
-        timeout_at(deadline.min(Instant::now() + limits.connect_timeout), endpoint.wait_idle()).await.ok();
-        answer
-    })
+        timeout_at(deadline, Box::pin(ask)).await.unwrap_or(Err(CallError::Timeout))
+    }
 }
 
 /// Serves one request of a machine that has no certificate.

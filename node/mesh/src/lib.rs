@@ -66,7 +66,7 @@ pub use config::{JUMBO_FRAME_MTU, Limits, MTU_MAX, MeshConfig, URGENT_METHODS};
 pub use connections::PeerState;
 pub use error::{CallError, IdentityError, Refused, StartError};
 pub use identity::NodeIdentity;
-pub use join::{ask, join};
+pub use join::join;
 pub use join_token::JoinToken;
 pub use mesh::Mesh;
 pub use mucura_runtime::BoxFuture;

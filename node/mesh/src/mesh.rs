@@ -23,6 +23,7 @@ use crate::connections::{Connected, Connections, PeerState};
 use crate::endpoint::{Seeds, Transports};
 use crate::error::{CallError, IdentityError, Refused, StartError};
 use crate::identity::{NodeIdentity, Validity};
+use crate::join::Stranger;
 use crate::notices::Notices;
 use crate::resolver::Resolver;
 use crate::service::{JoinHandler, Service};
@@ -74,10 +75,10 @@ impl Mesh {
         };
         // One socket is enough for a node's share of a WAN link.
         let count = if between_sites { 1 } else { sockets_for(Handle::current().metrics().num_workers()) };
-        let endpoints = sockets
-            .bind_several(listen, limits.socket_buffer, count)
-            .and_then(|sockets| sockets.into_iter().map(start_endpoint).collect())
-            .map_err(in_bind)?;
+        let mut bound = sockets.bind_several(listen, limits.socket_buffer, count).map_err(in_bind)?;
+        let endpoints =
+            bound.iter().cloned().map(start_endpoint).collect::<Result<_, _>>().map_err(in_bind)?;
+        bound.retain(|socket| socket.max_transmit_segments() > 1);
         build.truncate(build.floor_char_boundary(64));
         let shared = Arc::new(Shared {
             site,
@@ -87,6 +88,7 @@ impl Mesh {
             build,
             runtime: runtime.clone(),
             endpoints,
+            batching_sockets: bound,
             transports,
             seeds,
             tls: RwLock::new(Arc::new(tls)),
@@ -115,6 +117,28 @@ impl Mesh {
     /// Passes requests of machines that want to join to `handler` from now on.
     pub fn serve_joins(&self, handler: Arc<dyn JoinHandler>) {
         *self.shared().join_handler.write().unwrap_or_else(PoisonError::into_inner) = Some(handler);
+    }
+
+    /// Sends `request` to a node that does not know this one yet, and returns its answer. The node must show a certificate of
+    /// the CA with this fingerprint. The request leaves from the port of this mesh, for which firewalls are open.
+    ///
+    /// # Errors
+    /// As [`crate::join`].
+    pub fn ask(
+        &self,
+        contact: SocketAddr,
+        ca_fingerprint: [u8; 32],
+        request: Bytes,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Bytes, CallError>> {
+        let Shared { endpoints, seeds, transports, runtime, .. } = &**self.shared();
+        let stranger = Stranger { endpoint: &endpoints[0], seeds, transports, runtime };
+        Box::pin(async move { stranger.ask(contact, ca_fingerprint, request, deadline).await })
+    }
+
+    /// Whether the kernel has refused to send several datagrams in one call. quinn then never tries that again.
+    pub fn has_lost_batching(&self) -> bool {
+        self.shared().batching_sockets.iter().any(|socket| socket.max_transmit_segments() == 1)
     }
 
     /// Returns the address of `HOST:PORT` that this mesh can dial. While DNS fails, this is the last good one.

@@ -34,6 +34,8 @@ pub(crate) struct Shared {
     pub(crate) runtime: Runtime,
     /// One for each socket, and at least one.
     pub(crate) endpoints: Vec<Endpoint>,
+    /// The sockets that could send several datagrams in one call when they were bound.
+    pub(crate) batching_sockets: Vec<Arc<dyn quinn::AsyncUdpSocket>>,
     pub(crate) transports: Transports,
     pub(crate) seeds: Seeds,
     pub(crate) tls: RwLock<Arc<Tls>>,

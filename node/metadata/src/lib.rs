@@ -62,10 +62,10 @@ pub use execute::{ExecuteError, Executed, WriteSet, execute};
 pub use format_version::{FIRST_LEVEL, LEVEL};
 pub use keys::is_about_site;
 pub use query::{
-    COPY_NOTES_MAX, COUNTED_CHANGES_MAX, ConflictVersion, Entry, EntryKind, HiddenVersion, Lag, ListPage,
-    ListQuery, ListedObject, ListedPart, ListedUpload, ListedVersion, PartPage, PartPlace, Recipient,
-    ReplacedVersion, UploadPage, UploadQuery, VersionPage, VersionQuery, acknowledged, all_trash, bucket,
-    bucket_by_id, bucket_by_id_is_empty, bucket_document, bucket_name, buckets_from, buckets_of,
+    COPY_NOTES_MAX, COUNTED_CHANGES_MAX, ConflictVersion, Entry, EntryKind, HiddenVersion, Lag, LastChanges,
+    ListPage, ListQuery, ListedObject, ListedPart, ListedUpload, ListedVersion, PartPage, PartPlace,
+    Recipient, ReplacedVersion, UploadPage, UploadQuery, VersionPage, VersionQuery, acknowledged, all_trash,
+    bucket, bucket_by_id, bucket_by_id_is_empty, bucket_document, bucket_name, buckets_from, buckets_of,
     changes_after, chunk, chunk_at, chunks_at_risk, chunks_from, chunks_of_write, completed_upload,
     conflicts, copy_note, copy_notes_for, copy_notes_from, current_version, directory_after, directory_of,
     directory_page, drives, entries, events, exchange, first_untaken, followed_directory, format_version,

@@ -8,6 +8,7 @@ mod lag;
 mod listing;
 mod losses;
 mod notification;
+mod progress;
 mod rebuild;
 mod recovery;
 mod replication;
@@ -53,6 +54,7 @@ pub use listing::{
 pub use losses::{losses, lost_versions, recallable_versions};
 pub(crate) use notification::{count_queues_of, waiting_of_bucket};
 pub use notification::{events, notification_rules, queue, queues, target_users, webhook, webhooks};
+pub use progress::LastChanges;
 pub use rebuild::{found_objects, is_searching, rebuild, unended_rebuild};
 pub(crate) use recovery::{gap_around, number_gaps, unknown_change};
 pub use recovery::{is_incomplete, last_start, recovery, was_set_back};

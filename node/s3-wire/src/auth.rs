@@ -1,6 +1,7 @@
 //! Authentication: reads who a request claims to be from, in Signature Version 4 or 2, and verifies it.
 
 use http::{Method, Uri};
+use serde::{Deserialize, Serialize};
 
 use crate::error::{ErrorCode, S3Error};
 use crate::head::RequestHead;
@@ -13,6 +14,7 @@ pub(crate) const VERSION_2: &str = "AWS";
 const VERSION_4: &str = "AWS4-HMAC-SHA256";
 /// How they name a signature in the header `Authorization`.
 const IN_HEADER: &str = "REST-HEADER";
+const IN_QUERY: &str = "REST-QUERY-STRING";
 
 /// Who the head of a request says it is from. It proves nothing until [`Claim::verify`] has succeeded.
 #[derive(Clone, Debug)]
@@ -52,6 +54,39 @@ pub struct Verified {
     /// What a `+` in the path stands for. If it is a space, the key of the object must be read again from the
     /// path of [`with_plus_as_space`].
     pub plus: Plus,
+}
+
+/// What another site needs to know of a verified signature, to check the body and to evaluate policies.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ForwardedSignature {
+    access_key: String,
+    payload: PayloadMode,
+    /// Only a body with signed chunks needs the signing key.
+    chunk_signer: Option<ChunkSigner>,
+    is_version_2: bool,
+    is_in_header: bool,
+    signed_ms: Option<u64>,
+}
+
+impl ForwardedSignature {
+    pub fn new(verified: &Verified, form: SignatureForm) -> Self {
+        let Verified { access_key, payload, chunk_signer, .. } = verified.clone();
+        Self {
+            access_key,
+            payload,
+            chunk_signer: chunk_signer.filter(|_| payload.needs_signature()),
+            is_version_2: form.version == VERSION_2,
+            is_in_header: form.is_in_header(),
+            signed_ms: form.signed_ms,
+        }
+    }
+
+    pub fn into_parts(self) -> (Verified, SignatureForm) {
+        let Self { access_key, payload, chunk_signer, is_version_2, is_in_header, signed_ms } = self;
+        let version = if is_version_2 { VERSION_2 } else { VERSION_4 };
+        let form = SignatureForm { version, way: if is_in_header { IN_HEADER } else { IN_QUERY }, signed_ms };
+        (Verified { access_key, session_token: None, payload, chunk_signer, plus: Plus::Plus }, form)
+    }
 }
 
 /// How a request is signed, in the words of policy conditions (`s3:signatureversion`, `s3:authType`).
@@ -133,7 +168,7 @@ impl Claim {
             Signature::V4(claim) => (VERSION_4, Some(claim.signed_at_ms())),
             Signature::V2(claim) => (VERSION_2, claim.signed_at_ms()),
         };
-        let way = if self.as_sent.is_presigned() { "REST-QUERY-STRING" } else { IN_HEADER };
+        let way = if self.as_sent.is_presigned() { IN_QUERY } else { IN_HEADER };
         SignatureForm { version, way, signed_ms }
     }
 

@@ -30,6 +30,7 @@ mod body;
 mod bucket;
 mod config;
 mod errors;
+pub mod forward;
 pub mod front_end;
 pub mod imported;
 mod object;

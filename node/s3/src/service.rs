@@ -24,6 +24,7 @@ use crate::body::payload::Payload;
 use crate::bucket::cors;
 use crate::config::S3Config;
 use crate::errors::Failure;
+use crate::forward::{Forwardable, ForwardedCaller};
 use crate::front_end::FrontEnd;
 use crate::object::post_object;
 use crate::request::account::Account;
@@ -77,7 +78,9 @@ impl S3 {
 }
 
 async fn take(shared: Arc<Shared>, request: Request, front_end: Arc<dyn FrontEnd>) -> Response {
-    let id = shared.ids.next().to_string();
+    let forwarded: Option<&ForwardedCaller> = request.extensions().get();
+    let id =
+        forwarded.and_then(|caller| caller.request_id.clone()).unwrap_or_else(|| shared.new_request_id());
     let span = tracing::info_span!("s3", request_id = %id, operation = Empty, bucket = Empty);
     let mut account = Account::begin(shared.metrics.clone(), span.clone());
     let sender = Arc::<Sender>::default();
@@ -87,6 +90,7 @@ async fn take(shared: Arc<Shared>, request: Request, front_end: Arc<dyn FrontEnd
         clock: shared.runtime.clock.clone(),
         request_id: id.clone(),
         address: connection.map(|connection| connection.peer.ip().to_canonical()),
+        forwarded_by: forwarded.map(|caller| caller.site.clone()),
         sender: sender.clone(),
         operation: None,
         bucket: None,
@@ -133,8 +137,13 @@ async fn serve(
     let mut payload = Payload::new(body, &parts.headers);
     let incoming = Incoming::new(&shared, &id, RequestHead::from(&parts), parts.extensions.get(), &sender);
     let options = front_end.options(&incoming.head);
-    let incoming =
-        Incoming { chain: parts.extensions.get(), user: parts.extensions.get(), options, ..incoming };
+    let incoming = Incoming {
+        chain: parts.extensions.get(),
+        user: parts.extensions.get(),
+        forwarded: parts.extensions.get(),
+        options,
+        ..incoming
+    };
     let config = &shared.config;
     let mut answer = if let Some(own) = front_end.serve_instead(&incoming, &mut payload, &mut account) {
         own.await
@@ -200,7 +209,7 @@ async fn answer(
         return own.await;
     }
     // STS and forms authenticate a request in their own ways, so they are not for one whose user is known already.
-    let is_direct = incoming.user.is_none();
+    let is_direct = incoming.user.is_none() && incoming.forwarded.is_none();
     let routed = route(&head, &shared.config.domains);
     // FTS asks here whether the storage has tapes.
     if routed.is_err() && head.uri.path() == "/.well-known/wlcg-tape-rest-api" {
@@ -261,7 +270,12 @@ async fn answer(
         upload_id: request.upload_id.take(),
     };
     let former_id = call.translate_version(&target.bucket, &target.key, &mut target.version).await?;
-    let mut answer = incoming.answer(front_end.perform(&call, request, target, payload).await, cors);
+    let forwardable = Forwardable::of(&call, &request, &target, payload);
+    let result = match (front_end.perform(&call, request, target, payload).await, forwardable) {
+        (Err(failure), Some(request)) => Box::pin(request.instead_of(failure, &call, payload)).await,
+        (result, _) => result,
+    };
+    let mut answer = incoming.answer(result, cors);
     if let Some(id) = former_id.filter(|_| answer.headers.contains_key(VERSION_ID)) {
         set(&mut answer.headers, VERSION_ID, &id);
     }

@@ -72,7 +72,9 @@ pub async fn serve(
     if let Some(drives) = drives_per_disk {
         node.drives_per_disk.get_or_init(|| drives);
     }
-    listeners.open(&node, &settings);
+    let console = node.console(&settings);
+    listeners.open(&node, &console);
+    let forwarded = node.serve_other_sites(&console);
     tracing::info!(
         node = %node.membership.node,
         site = node.membership.site_name,
@@ -90,6 +92,7 @@ pub async fn serve(
     };
     tracing::info!("node is shutting down");
     node.set_ending();
+    drop(forwarded);
     // After a failure of the node no request can succeed, so waiting for those under way would be useless.
     if failed.is_none() {
         // Load balancers find the node not ready and send no more requests, before it takes none.

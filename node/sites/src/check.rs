@@ -12,9 +12,12 @@ use crate::error::SitesError;
 use crate::protocol::{AskHandedOver, HANDED_OVER, encode};
 use crate::share::ANSWER;
 use crate::sites::{Sites, find};
+use crate::speed_test::SpeedTest;
 
 /// Questions that are asked of each node. Each takes a datagram there and one back.
 const QUESTIONS: u32 = 20;
+/// When the speed tests have taken this long, the remaining nodes get none.
+const SPEED_TESTS_MAX: Duration = Duration::from_secs(20);
 
 /// The line from this node to a node of another site.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +32,8 @@ pub struct CheckedLine {
     /// Datagrams that were sent on the present connections, and how many were lost.
     pub sent: u64,
     pub lost: u64,
+    /// `None` if the speed was not measured.
+    pub speed: Option<SpeedTest>,
     /// Why the node did not answer.
     pub failure: Option<String>,
 }
@@ -42,19 +47,24 @@ impl Sites {
         Box::pin(async move {
             let known = self.read(peers).await?;
             let (site, peer) = find(&known, wanted)?;
-            let mut lines = Vec::new();
+            let (mut lines, mut tested) = (Vec::new(), Duration::ZERO);
             for (node, address) in &peer.nodes {
                 let far = NodeId::at_site(site, *node);
                 let (round_trip, failure) = self.ask_often(far).await;
-                let state =
-                    self.mesh().peers().into_iter().find(|state| state.node == far && state.connected);
+                let (before, begun) = (self.connection_to(far), Instant::now());
+                let speed = match round_trip.filter(|_| tested < SPEED_TESTS_MAX) {
+                    Some((least, _)) => self.test_speed(far, least).await,
+                    None => None,
+                };
+                tested += begun.elapsed();
                 lines.push(CheckedLine {
                     node: *node,
                     address: address.clone(),
                     round_trip,
-                    mtu: state.as_ref().and_then(|state| state.mtu),
-                    sent: state.as_ref().map_or(0, |state| state.sent),
-                    lost: state.as_ref().map_or(0, |state| state.lost),
+                    mtu: self.connection_to(far).and_then(|state| state.shrunk_mtu.or(state.mtu)),
+                    sent: before.as_ref().map_or(0, |state| state.sent),
+                    lost: before.as_ref().map_or(0, |state| state.lost),
+                    speed,
                     failure,
                 });
             }

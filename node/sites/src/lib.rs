@@ -8,7 +8,7 @@
 //! - A site believes another only about what that one decides over, and about the versions of buckets that both have.
 //! - The position in the changes of another site is stored with what they changed. So whoever leads next goes on from
 //!   there, and a repetition has no effect.
-//! - No site waits for another: while the line is cut, each serves its clients with what it has.
+//! - Only a forwarded request waits for another site: while the line is cut, each serves its clients with what it has.
 
 mod accounts;
 mod address_book;
@@ -22,6 +22,7 @@ mod error;
 mod far_bodies;
 mod fetch;
 mod follow;
+mod forward;
 mod gaps;
 mod home;
 mod invitation;
@@ -39,6 +40,7 @@ mod recover;
 mod serve;
 mod share;
 mod sites;
+mod speed_test;
 mod stewards;
 mod switchover;
 
@@ -55,4 +57,5 @@ pub use problems::Problem;
 pub use recover::Recovery;
 pub use share::{Shared, Sharing};
 pub use sites::{PeerStatus, Sites};
+pub use speed_test::SpeedTest;
 pub use switchover::{Direction, SwitchoverPlan, SwitchoverStep};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_mesh::{BoxFuture, CallError, JoinHandler, Refusal, ask, identity};
+use mucura_mesh::{BoxFuture, CallError, JoinHandler, Refusal, identity};
 use mucura_metadata::{Command, InviteSite, LinkPeer, PeerRecord, TypedCommand, lost_sites};
 use mucura_types::{SiteId, Timestamp};
 use tokio::time::Instant;
@@ -107,16 +107,10 @@ impl Sites {
                     continue;
                 };
                 for address in self.mesh().with_alternatives(address) {
-                    let (runtime, deadline) = (&self.inner().runtime, Instant::now() + ANSWER);
-                    match ask(
-                        address,
-                        ca_fingerprint,
-                        request.clone(),
-                        runtime,
-                        &self.inner().sockets,
-                        deadline,
-                    )
-                    .await
+                    match self
+                        .mesh()
+                        .ask(address, ca_fingerprint, request.clone(), Instant::now() + ANSWER)
+                        .await
                     {
                         Ok(answer) => return self.take_link(decode(&answer)?, links).await,
                         // The site has refused; its other nodes would say the same.

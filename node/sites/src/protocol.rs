@@ -58,6 +58,12 @@ pub(crate) const BUCKETS_3: u16 = 261;
 /// Asks which data the other site lacks, in the buckets after the one in the request. It needs format version 15.
 pub(crate) const GAPS: u16 = 262;
 
+/// Has the home site serve a client's request. It needs format version 15.
+pub(crate) const FORWARD: u16 = 263;
+
+/// Sends zeros, to measure the speed of the link.
+pub(crate) const SPEED_TEST: u16 = 264;
+
 /// Follows the [`AskBuckets`] of such a call. A bucket that is missing is at the beginning.
 pub(crate) type PathCursors = BTreeMap<BucketId, PathCursor>;
 

@@ -7,8 +7,11 @@ use bytes::Bytes;
 use futures_util::stream;
 use mucura_mesh::{BoxFuture, BulkRecv};
 use mucura_metadata::{Rejection, peers};
-use mucura_store::{ObjectStream, OtherSites, SentBody, StoreError, TakenVersion};
-use mucura_types::{NodeId, Order};
+use mucura_store::{
+    ForwardedBody, ForwardedRequest, ForwardedResponse, ObjectStream, OtherSites, SentBody, StoreError,
+    TakenVersion,
+};
+use mucura_types::{BucketId, NodeId, Order};
 use tokio::time::{Instant, timeout};
 
 use crate::error::SitesError;
@@ -65,6 +68,15 @@ impl OtherSites for Sites {
         })
     }
 
+    fn forward<'a>(
+        &'a self,
+        to: (&'a str, Vec<BucketId>),
+        request: ForwardedRequest,
+        body: ForwardedBody<'a>,
+    ) -> BoxFuture<'a, Result<ForwardedResponse, StoreError>> {
+        Box::pin(self.forward_to(to, request, body))
+    }
+
     fn share(
         &self,
         bucket: String,
@@ -111,7 +123,7 @@ impl Sites {
     }
 }
 
-fn bytes_of(recv: BulkRecv) -> ObjectStream {
+pub(crate) fn bytes_of(recv: BulkRecv) -> ObjectStream {
     Box::pin(stream::unfold(Some(recv), |recv| async {
         let mut recv = recv?;
         match recv.recv().await {

@@ -24,11 +24,12 @@ use crate::error::SitesError;
 use crate::protocol::{
     ACCOUNT_COPY, ACCOUNT_PROGRESS, ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead,
     AskVersion, BODY, BUCKETS, BUCKETS_2, BUCKETS_3, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DIRECTORY_3,
-    DirectoryNews, DirectoryNews2, GAPS, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors,
-    PathPages, Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
+    DirectoryNews, DirectoryNews2, FORWARD, GAPS, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors,
+    PathPages, Position, READ, ROOM_MAX, SPEED_TEST, TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
+use crate::speed_test;
 
 /// About how many bytes of metadata one answer has: enough that a long line is full while the next question is under way.
 const ANSWER_BYTES: usize = 2 << 20;
@@ -52,6 +53,26 @@ struct Piece {
 impl AsRef<[u8]> for Piece {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
+    }
+}
+
+impl Sites {
+    /// Sends bytes from memory of their own, for quinn keeps them until they have arrived: on a long line that is long after
+    /// they were read, and other readers need the memory for that.
+    pub(crate) async fn send_pieces(
+        &self,
+        peer: SiteId,
+        bytes: &[u8],
+        send: &mut BulkSend,
+    ) -> Result<(), SitesError> {
+        let under_way = self.under_way(peer);
+        for piece in bytes.chunks(PIECE_BYTES) {
+            let kib = u32::try_from(piece.len().div_ceil(1024)).unwrap_or(u32::MAX);
+            let permit = under_way.clone().acquire_many_owned(kib).await;
+            let piece = Piece { bytes: piece.to_vec(), _permit: permit.map_err(|_| SitesError::Malformed)? };
+            send.send(Bytes::from_owner(piece)).await.map_err(SitesError::Unreachable)?;
+        }
+        Ok(())
     }
 }
 
@@ -234,23 +255,14 @@ impl ServeSites {
         send.finish().map_err(SitesError::Unreachable)
     }
 
-    /// Sends bytes from memory of their own, for quinn keeps them until they have arrived: on a long line that is long after
-    /// they were read, and other readers need the memory for that.
     async fn send(
         &self,
         peer: SiteId,
         mut stream: ObjectStream,
         send: &mut BulkSend,
     ) -> Result<(), SitesError> {
-        let under_way = self.0.under_way(peer);
         while let Some(bytes) = stream.next().await {
-            for piece in bytes?.chunks(PIECE_BYTES) {
-                let kib = u32::try_from(piece.len().div_ceil(1024)).unwrap_or(u32::MAX);
-                let permit = under_way.clone().acquire_many_owned(kib).await;
-                let piece =
-                    Piece { bytes: piece.to_vec(), _permit: permit.map_err(|_| SitesError::Malformed)? };
-                send.send(Bytes::from_owner(piece)).await.map_err(SitesError::Unreachable)?;
-            }
+            self.0.send_pieces(peer, &bytes?, send).await?;
         }
         Ok(())
     }
@@ -381,18 +393,20 @@ impl Service for ServeSites {
         method: u16,
         header: Bytes,
         mut send: BulkSend,
-        _recv: BulkRecv,
+        recv: BulkRecv,
     ) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let peer = from.site_and_node().0;
             let sent = match method {
                 BODY => self.send_body(peer, &header, &mut send).await,
                 READ => self.send_range(peer, &header, &mut send).await,
+                SPEED_TEST => speed_test::serve(&header, &mut send, recv).await,
+                FORWARD => self.0.take_forwarded(peer, &header, &mut send, recv).await,
                 // The stream is dropped here, by which the other site learns that there is nothing to get.
                 _ => return,
             };
             if let Err(error) = sent {
-                tracing::info!(%from, %error, "the data of an object could not be sent to another site");
+                tracing::info!(%from, method, %error, "a transfer to another site has failed");
                 send.reset();
             }
         })

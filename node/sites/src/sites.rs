@@ -1,12 +1,12 @@
 //! The handle by which a node tells and follows other sites.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use mucura_consensus::Consensus;
-use mucura_mesh::{Mesh, SocketFactory};
+use mucura_mesh::Mesh;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     COUNTED_CHANGES_MAX, ClosePeer, ConflictVersion, ExecuteError, Lag, LinkEnd, PeerRecord, Rejection,
@@ -14,7 +14,7 @@ use mucura_metadata::{
     shared_with, site,
 };
 use mucura_runtime::{AnyResult, Runtime, Typed};
-use mucura_store::{Store, StoreError};
+use mucura_store::{ForwardedRequests, Store, StoreError};
 use mucura_types::{NodeId, SiteId, Timestamp};
 use tokio::sync::Semaphore;
 
@@ -49,8 +49,9 @@ pub(crate) struct Inner {
     pub(crate) consensus: Consensus,
     pub(crate) store: Store,
     pub(crate) mesh: Mesh,
-    pub(crate) sockets: SocketFactory,
     pub(crate) pace: Pace,
+    /// The reference is weak, because the front ends hold this.
+    pub(crate) forwarded: OnceLock<Weak<dyn ForwardedRequests>>,
     under_way: Mutex<BTreeMap<SiteId, Arc<Semaphore>>>,
 }
 
@@ -80,7 +81,7 @@ impl Sites {
         runtime: &Runtime,
         consensus: Consensus,
         store: Store,
-        (mesh, sockets): (Mesh, SocketFactory),
+        mesh: Mesh,
     ) -> Self {
         let sites = Self(Arc::new(Inner {
             site,
@@ -89,8 +90,8 @@ impl Sites {
             consensus,
             store,
             mesh,
-            sockets,
             pace: Pace::default(),
+            forwarded: OnceLock::new(),
             under_way: Mutex::default(),
         }));
         // The mesh holds this until it shuts down.

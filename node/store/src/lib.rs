@@ -55,6 +55,9 @@ pub use mucura_identity::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
 pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
 pub use objects::copies::{Copies, LocatedFiles, ReplicationStatus};
 pub use objects::folder_rename::{COPIES_AT_ONCE, FolderFile, RenameAuthority, Verdict};
+pub use objects::forwarding::{
+    ForwardedApi, ForwardedBody, ForwardedRequest, ForwardedRequests, ForwardedResponse,
+};
 pub use objects::imports::{ImportPass, ImportSecrets, KeyToImport, NewVersion, UserToImport};
 pub use objects::object::{
     CopySource, DELETES_MAX, FileOptions, ObjectInfo, ObjectStream, PutObjectRequest, Stored,

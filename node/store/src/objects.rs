@@ -8,6 +8,7 @@ pub(crate) mod commit;
 pub(crate) mod copies;
 pub(crate) mod events;
 pub(crate) mod folder_rename;
+pub(crate) mod forwarding;
 pub(crate) mod imports;
 mod large_file;
 pub(crate) mod object;

@@ -29,21 +29,33 @@ def write(world, site, user, bucket, path, size, route):
     _upload(actor, bucket, path, size, lambda data: actor.request("PUT", bucket, path, body=data))
 
 
-@step(1, path="file_name")
+@step(2, path="file_name")
 def write_if_absent(world, site, user, bucket, path):
+    """A job uses its scoped key if it has one. Away from the home site, the request is forwarded."""
     actor, condition = Actor(world, site, user, "s3"), {"If-None-Match": "*"}
-    existed = bucket.files(site, path)
-    facts = ["conditional write away from home"] * (site is not bucket.home)
+    for key in (it for it in user.credentials if it.scope and must(site).writes(it, bucket, path)):
+        actor.credential = key
+    home = [it for it in world.running(bucket) if it is bucket.home and it is not site]
+    existed = all(bucket.files(it, path) for it in (site, *home))
     _upload(
-        actor,
-        bucket,
-        path,
-        "inline",
-        lambda data: actor.request("PUT", bucket, path, condition, data),
-        *facts,
+        actor, bucket, path, "inline", lambda data: actor.request("PUT", bucket, path, condition, data), *home
     )
     if existed:
         actor.report("trashed", bucket, path, f"replaces {bucket}/{path} despite If-None-Match")
+
+
+@step(1, path=lambda draw: draw.one_of(draw.keys))
+def change_metadata(world, site, user, bucket, path):
+    require(world.is_calm and DOUBTFUL not in bucket.facts, "the sites may disagree about the file")
+    actor, size = Actor(world, site, user, "s3"), require(bucket.files(site).get(path), "there is no file")
+    headers = {"x-amz-copy-source": quote(f"{bucket}/{path}"), "x-amz-metadata-directive": "REPLACE"}
+    with changing_files(world, site, bucket) as change:
+        change.removes_old_versions(path)
+        actor.request("PUT", bucket, path, headers | {"x-amz-meta-step": str(world.step)})
+    if size in bucket.holdings:
+        bucket.holdings[size].renamed_in = world.step
+    actor.has_changed(bucket, path)
+    _expect_files(actor, bucket, {path: size})
 
 
 @step(3, path="file_name", size=("one-part",) * 7 + ("two-parts",))
@@ -91,21 +103,22 @@ def write_many(world, site, user, bucket, folder, count):
     actor.has_changed(bucket, paths[0])
 
 
-def _upload(actor, bucket, path, kind, send, *facts):
-    world, site, size = actor.world, actor.site, actor.world.new_content(kind)
-    with changing_files(world, site, bucket, actor.route) as change:
-        change.removes(path)
+def _upload(actor, bucket, path, kind, send, *forwarded_to):
+    world, sites, size = actor.world, (actor.site, *forwarded_to), actor.world.new_content(kind)
+    with ExitStack() as changes:
+        # The last site is looked at first afterwards, so it counts as the writer.
+        for site in sites:
+            changes.enter_context(changing_files(world, site, bucket, actor.route)).removes(path)
         actor.make_parents(bucket, path)
         try:
             send(bytes_of(size))
         except Refused as error:
-            is_due = (
-                world.is_calm and actor.credential.keys and must(site).writes(actor.credential, bucket, path)
-            )
-            if not is_due or not _is_unexplained(error, site, bucket):
+            is_due = world.is_calm and actor.credential.keys
+            is_due = is_due and all(must(it).writes(actor.credential, bucket, path) for it in sites)
+            if not is_due or not all(_is_unexplained(error, it, bucket) for it in sites):
                 raise
             if not eventually(lambda: [actor.make_parents(bucket, path), send(bytes_of(size))], GRACE_S):
-                actor.report("refused", bucket, path, f"gets {error} for a write of {bucket}/{path}", *facts)
+                actor.report("refused", bucket, path, f"gets {error} for a write of {bucket}/{path}")
                 raise
     actor.has_changed(bucket, path)
     _expect_files(actor, bucket, {path: size})

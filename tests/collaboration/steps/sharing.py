@@ -162,7 +162,12 @@ def _shared_subfolder(draw):
     )
 
 
-@step(2, site="home", user="manager", folder=_shared_subfolder)
+def _configuring_site(draw):
+    """The other sites forward a change of a setting to the home site."""
+    return draw.mostly([draw.home], draw.bucket.sites if draw.world.is_calm else [draw.home])
+
+
+@step(2, site=_configuring_site, user="manager", folder=_shared_subfolder)
 def deny(world, site, user, bucket, folder, colleague):
     statement = {
         "Effect": "Deny",
@@ -176,7 +181,7 @@ def deny(world, site, user, bucket, folder, colleague):
     )
 
 
-@step(1, site="home", user="manager")
+@step(1, site=_configuring_site, user="manager")
 def lift_deny(world, site, user, bucket):
     require(bucket.deny.at(site) != {None}, "the bucket has no Deny")
     _set_policy(Actor(world, site, user, "s3"), bucket, None, None)
@@ -190,7 +195,7 @@ def _set_policy(actor, bucket, value, policy):
         checked(actor.client.s3(actor.credential.keys, method, bucket.name, body=policy, policy=""))
 
 
-@step(1, site="home", user="manager", status=("Enabled", "Enabled", "Suspended"))
+@step(1, site=_configuring_site, user="manager", status=("Enabled", "Enabled", "Suspended"))
 def set_versioning(world, site, user, bucket, status):
     actor = Actor(world, site, user, "s3")
     body = f"<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>".encode()
@@ -199,7 +204,7 @@ def set_versioning(world, site, user, bucket, status):
     bucket.facts.add("versioning")
 
 
-@step(2, site="home", user="manager", days=(0, 30, 90))
+@step(2, site=_configuring_site, user="manager", days=(0, 30, 90))
 def set_trash_period(world, site, user, bucket, days):
     actor = Actor(world, site, user)
     with _configuring(actor, bucket, bucket.trash_days, int(days)):
@@ -208,11 +213,12 @@ def set_trash_period(world, site, user, bucket, days):
 
 @contextmanager
 def _configuring(actor, bucket, setting, value):
-    before = setting.at(actor.site)
-    with actor.world.changing(setting, value, actor.site, bucket):
+    site = bucket.home if actor.world.is_calm else actor.site
+    before = setting.at(site)
+    with actor.world.changing(setting, value, site, bucket):
         yield
     # A former home site that has not learned of a takeover still accepts changes, which do not last.
-    if actor.site is not bucket.home:
+    if site is not bucket.home:
         setting.allow(*before)
     actor.has_managed(bucket, MANAGERS, "changes a setting")
 

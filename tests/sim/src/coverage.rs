@@ -54,7 +54,7 @@ const PATHS_BETWEEN_SITES: [(&str, &str); 5] = [
     ("another site has ended a replication; the copy here is detached", "copy detached"),
     ("an operator removed a detached copy", "detached copy removed"),
     ("took over the buckets of another site", "home taken over"),
-    ("the data of an object could not be sent to another site", "bytes on their way when a line was cut"),
+    ("a transfer to another site has failed", "bytes on their way when a line was cut"),
 ];
 
 /// The same for moves.

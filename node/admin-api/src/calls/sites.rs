@@ -328,7 +328,7 @@ impl Call for ListReturns {
 }
 
 object! {
-    /// Tests the WAN link by sending requests to every node of another site.
+    /// Tests the WAN link by sending requests to every node of another site, and a test stream to the first ones.
     #[serde(deny_unknown_fields)]
     pub struct CheckSite {
         /// The name or number of the other site.
@@ -362,6 +362,12 @@ object! {
         pub sent: u64,
         /// The number of these datagrams that were lost.
         pub lost: u64,
+        /// The speed of one test stream to the node, in bytes a second; `null` if it was not measured.
+        pub bytes_per_s: Option<u64>,
+        /// The number of datagrams sent while the speed was measured.
+        pub test_sent: Option<u64>,
+        /// The number of these datagrams that were lost.
+        pub test_lost: Option<u64>,
         /// Why the node did not respond; `null` if it did.
         pub failure: Option<String>,
     }
@@ -371,8 +377,8 @@ impl Call for CheckSite {
     type Answer = Lines;
     const METHOD: Method = Method::POST;
     const ROLE: Role = Role::Operator;
-    /// Each node is asked twenty times.
-    const PATIENCE: Duration = Duration::from_secs(120);
+    /// Each node is asked twenty times, and the speed tests take up to half a minute.
+    const PATIENCE: Duration = Duration::from_secs(150);
 
     fn example() -> (Self, Lines) {
         let line = Line {
@@ -383,6 +389,9 @@ impl Call for CheckSite {
             mtu: Some(1452),
             sent: 18_000,
             lost: 21,
+            bytes_per_s: Some(23_000_000),
+            test_sent: Some(66_000),
+            test_lost: Some(310),
             failure: None,
         };
         (Self { site: "beijing".to_owned() }, Lines { lines: vec![line] })

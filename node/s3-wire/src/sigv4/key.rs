@@ -2,6 +2,7 @@
 
 use hmac::digest::KeyInit;
 use hmac::{Hmac, Mac};
+use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::error::S3Error;
@@ -27,7 +28,7 @@ impl std::fmt::Display for Scope {
 
 /// The key for one [`Scope`], derived from a secret access key with four HMACs. It may be cached to save
 /// them.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct SigningKey([u8; 32]);
 
 impl SigningKey {
@@ -73,7 +74,7 @@ fn mac(key: &[u8], text: &[u8]) -> [u8; 32] {
 
 /// Signs or checks the chunks of one body. Each signature covers the one before, so chunks cannot be left out
 /// or reordered.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ChunkSigner {
     access_key: String,
     key: SigningKey,

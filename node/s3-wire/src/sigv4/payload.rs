@@ -1,9 +1,11 @@
 //! The values of `x-amz-content-sha256`: how the body is framed, and whether the signature covers it.
 
+use serde::{Deserialize, Serialize};
+
 use crate::error::{ErrorCode, S3Error};
 use crate::sigv4::key::parse_digest;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PayloadMode {
     /// A plain body that no signature covers.
     Unsigned,

@@ -141,6 +141,7 @@ impl S3 {
             secure,
             chain: None,
             user: None,
+            forwarded: None,
             options: Options::default(),
             sender: &sender,
         };

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
+use futures_util::{StreamExt as _, stream};
 use http::{HeaderMap, header};
 use http_body::Body as _;
 use http_body_util::BodyExt;
-use mucura_store::Pacer;
+use mucura_store::{BodyFailed, ForwardedBody, Pacer};
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// The most bytes that are read of a body that nobody wants. A client that still
@@ -47,6 +48,8 @@ pub struct Payload {
     pacer: Option<Pacer>,
     /// Up to how many received bytes the pacer has been paid.
     paid: u64,
+    /// What has arrived, if it may have to be forwarded.
+    copy: Option<Vec<Bytes>>,
 }
 
 impl Payload {
@@ -63,6 +66,7 @@ impl Payload {
             over,
             pacer: None,
             paid: 0,
+            copy: None,
         }
     }
 
@@ -116,6 +120,9 @@ impl Payload {
                 && !data.is_empty()
             {
                 self.received = self.received.saturating_add(data.len() as u64);
+                if let Some(copy) = &mut self.copy {
+                    copy.push(Bytes::copy_from_slice(&data));
+                }
                 return Ok(Some(data));
             }
         }
@@ -145,6 +152,20 @@ impl Payload {
         timeout(limit, read).await.map_err(|_| PayloadFault::Stalled)?
     }
 
+    /// Keeps what is read from now on. Only for a body whose reader limits its size.
+    pub(crate) fn keep_copy(&mut self) {
+        self.copy = Some(Vec::new());
+    }
+
+    /// The whole body from its beginning; `None` if a part was read and not kept.
+    pub(crate) fn replay(&mut self, idle: Duration) -> Option<ForwardedBody<'_>> {
+        let kept = self.copy.take().or_else(|| (self.received == 0).then(Vec::new))?;
+        let rest = stream::try_unfold(self, move |payload| async move {
+            Ok(payload.next(idle).await.map_err(|_| BodyFailed)?.map(|piece| (piece, payload)))
+        });
+        Some(stream::iter(kept).map(Ok).chain(rest).boxed())
+    }
+
     /// Bytes received so far, framing of S3 included.
     pub(crate) fn received(&self) -> u64 {
         self.received
@@ -166,7 +187,7 @@ impl Payload {
 
     /// Reads on for a while and forgets it.
     pub(crate) async fn drain(mut self) {
-        self.pacer = None;
+        (self.pacer, self.copy) = (None, None);
         let (from, deadline) = (self.received, Instant::now() + DRAIN_TIMEOUT);
         while self.received - from < DRAIN_BYTES_MAX {
             match timeout_at(deadline, self.next(DRAIN_TIMEOUT)).await {
@@ -180,7 +201,6 @@ impl Payload {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use futures_util::stream;
     use std::convert::Infallible;
     use tokio::time::sleep;
 

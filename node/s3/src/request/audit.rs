@@ -42,6 +42,7 @@ pub(crate) struct AuditNote {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) request_id: String,
     pub(crate) address: Option<IpAddr>,
+    pub(crate) forwarded_by: Option<String>,
     pub(crate) sender: Arc<Sender>,
     /// None as long as the request was not understood.
     pub(crate) operation: Option<&'static str>,
@@ -56,6 +57,8 @@ struct Line<'a> {
     time: String,
     request_id: &'a str,
     address: Option<IpAddr>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    forwarded_by: Option<&'a str>,
     access_key: Option<&'a str>,
     user: Option<&'a str>,
     user_id: Option<String>,
@@ -83,6 +86,7 @@ impl AuditNote {
             time: iso8601(now_ms),
             request_id: &self.request_id,
             address: self.address,
+            forwarded_by: self.forwarded_by.as_deref(),
             access_key: self.sender.access_key().map(short),
             user: user.map(|(_, name)| name.as_str()),
             user_id: user.map(|(id, _)| id.to_string()),

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use crate::answer::headers::BUCKET_REGION;
 use crate::answer::{Answer, set};
 use crate::errors::Failure;
+use crate::forward::ForwardedCaller;
 use crate::front_end::Options;
 use crate::request::connection::{BrowserUser, ClientChain, Connection};
 use crate::request::sender::Sender;
@@ -32,6 +33,8 @@ pub struct Incoming<'a> {
     pub chain: Option<&'a ClientChain>,
     /// Set if the caller has authenticated the request already.
     pub user: Option<&'a BrowserUser>,
+    /// Set if another site has authenticated it.
+    pub forwarded: Option<&'a ForwardedCaller>,
     pub options: Options,
     pub sender: &'a Sender,
 }
@@ -54,6 +57,7 @@ impl<'a> Incoming<'a> {
             secure,
             chain: None,
             user: None,
+            forwarded: None,
             options: Options::default(),
             sender,
         }

@@ -13,6 +13,7 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{Fresh, Names, StoreError};
 
 use crate::errors::Failure;
+use crate::forward::ForwardedCaller;
 use crate::request::connection::{BrowserUser, ClientChain};
 use crate::request::incoming::Incoming;
 use crate::request::signer::{Signer, verify};
@@ -32,6 +33,8 @@ pub enum Proof {
     Certificate(ClientChain),
     /// The console has verified the session already.
     Browser(BrowserUser),
+    /// Another site has verified the proof.
+    Forwarded(Box<ForwardedCaller>),
 }
 
 /// The sender of a request, once the proof has been verified.
@@ -57,6 +60,9 @@ impl Proof {
     /// A header or a signature counts before a certificate, which gfal2 sends in any case.
     pub fn of(incoming: &Incoming<'_>) -> Result<Self, S3Error> {
         let (shared, head) = (incoming.shared, &incoming.head);
+        if let Some(caller) = incoming.forwarded {
+            return Ok(Self::Forwarded(Box::new(caller.clone())));
+        }
         if let Some(user) = incoming.user {
             return Ok(Self::Browser(user.clone()));
         }
@@ -115,6 +121,11 @@ impl Proof {
         let candidate = fresh.look_up(names).await?;
         let (principal, form, verified) = match self {
             Self::Nothing => (None, None, None),
+            Self::Forwarded(caller) => {
+                let ForwardedCaller { signer, verified, .. } = *caller;
+                incoming.sender.names_key(verified.as_ref().map(|verified| verified.access_key.as_str()));
+                return Ok(Authenticated { signer, verified });
+            }
             Self::Browser(user) => (Some(Principal::clone(&user.0)), None, None),
             Self::Signature(claim) => {
                 let clock = &incoming.shared.runtime.clock;

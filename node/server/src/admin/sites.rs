@@ -139,6 +139,9 @@ impl Handler for CheckSite {
             mtu: line.mtu,
             sent: line.sent,
             lost: line.lost,
+            bytes_per_s: line.speed.map(|test| test.bytes_per_s),
+            test_sent: line.speed.map(|test| test.sent),
+            test_lost: line.speed.map(|test| test.lost),
             failure: line.failure,
         };
         Ok(Lines { lines: sites(node)?.check(&self.site).await?.into_iter().map(show).collect() })

@@ -18,10 +18,16 @@ const FAR: Duration = Duration::from_millis(5);
 /// Lost datagrams of a thousand that are worth a look.
 const LOST_PER_MILLE: u64 = 10;
 
+const NO_BATCHING: &str = "the kernel has refused to send datagrams in batches, so transfers need several times the CPU time: \
+                           enable tx-checksumming with `ethtool -K`, and restart the node";
+
 pub(super) async fn examine(node: &Node) -> Vec<Finding> {
     let peers = node.store.peers();
     let mut findings: Vec<Finding> = peers.iter().map(examine_line).collect();
     findings.extend(peers.iter().filter_map(packet_size::examine));
+    if node.member.mesh.has_lost_batching() {
+        findings.push(warning("UDP", NO_BATCHING.to_owned()));
+    }
     let unresolved = node.store.unresolved_names().into_iter();
     findings.extend(
         unresolved.map(|(name, reason)| warning("DNS", format!("{name} does not resolve: {reason}"))),
@@ -93,6 +99,7 @@ mod tests {
             bytes_out: 0,
             mtu: Some(1452),
             limited_mtu: None,
+            shrunk_mtu: None,
             sent: 1000,
             lost: 1,
         };

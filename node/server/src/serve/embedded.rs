@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use axum::Router;
 use mucura_runtime::Runtime;
+use mucura_store::ForwardedRequests;
 
 use crate::config::{Environment, Settings};
 use crate::serve::loaded::Loaded;
@@ -23,6 +24,7 @@ pub struct EmbeddedNode {
     /// How many metadata records its requests and background jobs have read, apart from those about nodes and drives.
     pub records_read: Arc<AtomicU64>,
     pub files: mucura_files::Files,
+    _forwarded: Arc<dyn ForwardedRequests>,
     node: Arc<Node>,
 }
 
@@ -35,13 +37,15 @@ impl EmbeddedNode {
         let loaded = Loaded { records_read: Some(records_read.clone()), ..loaded };
         let node = super::start_node(settings, runtime, network, loaded).await?;
         let running = RunningNode::new(node.clone().into());
+        let console = node.console(settings);
         Ok(Self {
             s3: node.dav.router(),
-            console: node.console(settings),
+            console: console.router(),
             admin: admin::router(running.clone()),
             health: health::router(running),
             records_read,
             files: node.dav.files().clone(),
+            _forwarded: node.serve_other_sites(&console),
             node,
         })
     }

@@ -9,6 +9,7 @@ use anyhow::Context as _;
 use futures_util::future::join_all;
 use mucura_console::Console;
 use mucura_server_http::{Gate, HttpServer, Tls, TrustedProxies};
+use tokio::net::UdpSocket;
 use tokio::time::Instant;
 
 use crate::admin;
@@ -48,6 +49,11 @@ impl Listeners {
         admin_tls: Tls,
     ) -> anyhow::Result<Self> {
         let (gate, running_node) = (Gate::default(), RunningNode::default());
+        // The node binds these much later, when systemd has already been told that it has started.
+        for listen in [&settings.mesh.listen, &settings.sites.listen].into_iter().filter(|it| !it.is_empty())
+        {
+            UdpSocket::bind(address(listen)?).await.with_context(|| format!("bind the UDP port {listen}"))?;
+        }
         let s3_listener = HttpServer::bind(address(&settings.s3.listen)?).await?;
         let admin_listener = HttpServer::bind(address(&settings.admin.listen)?).await?;
         let health_listener = match settings.health.listen.as_str() {
@@ -103,13 +109,13 @@ impl Listeners {
     }
 
     /// Hands requests to the node from now on.
-    pub(super) fn open(&self, node: &Arc<Node>, settings: &Settings) {
+    pub(super) fn open(&self, node: &Arc<Node>, console: &Arc<Console>) {
         if let Some((_, gate)) = &self.console {
-            gate.open(node.console(settings));
+            gate.open(console.router());
         }
         if let Some((_, gate)) = &self.grid {
             gate.open(match self.console {
-                Some(_) => Console::on_grid_port(node.console(settings), node.dav.router()),
+                Some(_) => Console::on_grid_port(console.router(), node.dav.router()),
                 None => node.dav.router(),
             });
         }

@@ -21,7 +21,7 @@ use mucura_runtime::{Runtime, Timings};
 use mucura_s3::{OldSignatures, S3, S3Config};
 use mucura_server_http::TransferClient;
 use mucura_server_http::notify::{HttpCourier, trusted_authorities};
-use mucura_store::{Store, Work};
+use mucura_store::{ForwardedRequests, Store, Work};
 use mucura_telemetry::{Metrics, SiteSample};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -179,7 +179,7 @@ impl Node {
     }
 
     /// The web console, the sign-in pages and the self-service API.
-    pub(super) fn console(self: &Arc<Self>, settings: &Settings) -> axum::Router {
+    pub(super) fn console(self: &Arc<Self>, settings: &Settings) -> Arc<Console> {
         let config = ConsoleConfig {
             url: settings.console.url.clone(),
             s3_url: settings.s3.url.clone(),
@@ -194,7 +194,16 @@ impl Node {
                 .collect(),
             audit: self.audit.as_ref().map(|audit| audit.requests.log.clone()),
         };
-        Console::router(config, self.accounts.clone(), self.dav.clone(), Arc::new(ConsoleCalls(self.clone())))
+        Console::new(config, self.accounts.clone(), self.dav.clone(), Arc::new(ConsoleCalls(self.clone())))
+    }
+
+    /// Serves the requests that linked sites forward, for as long as the result is kept.
+    pub(super) fn serve_other_sites(&self, console: &Arc<Console>) -> Arc<dyn ForwardedRequests> {
+        let handler = console.for_other_sites();
+        if let Some(sites) = &self.member.sites {
+            sites.serve_forwarded(&handler);
+        }
+        handler
     }
 
     pub(crate) fn audit_lines_lost(&self) -> u64 {

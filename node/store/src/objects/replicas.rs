@@ -34,6 +34,7 @@ use crate::encryption::{DataKey, KeyContext, WrappedKey};
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::gateway::PendingReply;
+use crate::objects::forwarding::{ForwardedBody, ForwardedRequest, ForwardedResponse};
 use crate::objects::object::{ObjectInfo, ObjectStream};
 use crate::store::Store;
 
@@ -140,6 +141,14 @@ pub trait OtherSites: Send + Sync + 'static {
         sites: Vec<String>,
         document: Option<Bytes>,
     ) -> Pin<Box<dyn Future<Output = Result<(), StoreError>> + Send + '_>>;
+
+    /// Sends a request to the site with this name. The buckets are those that the request reads or changes.
+    fn forward<'a>(
+        &'a self,
+        to: (&'a str, Vec<BucketId>),
+        request: ForwardedRequest,
+        body: ForwardedBody<'a>,
+    ) -> BoxFuture<'a, Result<ForwardedResponse, StoreError>>;
 }
 
 impl Fresh {

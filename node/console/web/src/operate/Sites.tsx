@@ -107,7 +107,8 @@ function siteActions({ name: site, buckets, in_step }: Site): Action[] {
             lost: line.lost,
             sent: line.sent,
           });
-        return <Facts facts={lines.map((line) => [line.address, result(line)])} />;
+        const speed = (bytes?: number | null): string => (bytes == null ? "" : ` · ${size(bytes)}/s`);
+        return <Facts facts={lines.map((line) => [line.address, result(line) + speed(line.bytes_per_s)])} />;
       },
     },
     {

@@ -47,6 +47,16 @@ impl User {
         Self { client: site.client(&key), session }
     }
 
+    /// The same user, signed in at a linked site.
+    pub(crate) async fn sign_in_at(&self, site: &Site, name: &str) -> Self {
+        let url = site.console_url();
+        let form = format!("name={name}&password=twelve-letters");
+        let signed_in = site.visit("POST", &format!("{url}/sign-in")).header("origin", &url).body(form).await;
+        let cookie = signed_in.expect(303).header("set-cookie").split(';').next().unwrap().to_owned();
+        let session = Session { router: site.any_node().console.clone(), url, cookie };
+        Self { client: site.client_like(&self.client), session }
+    }
+
     /// A request of the web application to a path of the console.
     pub(crate) fn browser(&self, method: &str, path: &str) -> Request {
         self.session.request(method, path)
