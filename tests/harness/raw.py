@@ -93,11 +93,14 @@ class RawS3:
         spoil_chunk: int | None = None,
         last_chunk: bool = True,
         spoil_trailer: bool = False,
+        if_absent: bool = False,
     ) -> Response:
         """Uploads with aws-chunked encoding, which is correct unless an argument spoils it."""
         path = object_path(bucket, key)
         length = sum(map(len, chunks)) if decoded_length is None else decoded_length
         headers = {"Host": self.host, "content-encoding": "aws-chunked", "x-amz-decoded-content-length": str(length)}
+        if if_absent:
+            headers["If-None-Match"] = "*"
         if trailer:
             headers["x-amz-trailer"] = trailer[0]
         signer = self.signer()

@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::io::{self, IoSliceMut};
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -11,10 +12,10 @@ use std::time::Duration;
 use proptest::prelude::*;
 use quinn::Runtime as _;
 
-use super::fixture::pattern;
-use crate::MTU_MAX;
+use super::fixture::{Site, pattern};
 use crate::batching::BatchingSocket;
 use crate::datagrams::{AsyncUdpSocket, RecvMeta, Transmit, UdpPoller};
+use crate::{MTU_MAX, SocketFactory};
 
 /// The port and the bytes of a datagram.
 type Datagram = (u16, Vec<u8>);
@@ -24,6 +25,7 @@ struct Recorder {
     calls: Mutex<Vec<Vec<Datagram>>>,
     /// Whether the socket is full at each of the next calls.
     full: Mutex<Vec<bool>>,
+    segments_max: AtomicUsize,
 }
 
 /// Is ready at every second poll.
@@ -66,18 +68,18 @@ impl AsyncUdpSocket for Recorder {
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
-        Err(io::ErrorKind::Unsupported.into())
+        Ok(([127, 0, 0, 1], 7400).into())
     }
 
     fn max_transmit_segments(&self) -> usize {
-        64
+        self.segments_max.load(Ordering::Relaxed)
     }
 }
 
 /// Sends transmits with these ports, datagram sizes and lengths as quinn does. Returns the number of datagrams in each call.
 #[tokio::main(flavor = "current_thread", start_paused = true)]
 async fn send(transmits: Vec<(u16, usize, usize)>, full: Vec<bool>) -> Vec<usize> {
-    let recorder = Arc::new(Recorder { calls: Mutex::default(), full: full.into() });
+    let recorder = Arc::new(Recorder { calls: Mutex::default(), full: full.into(), segments_max: 64.into() });
     let socket = Arc::new(BatchingSocket { socket: recorder.clone(), mtu: MTU_MAX });
     let (report, expected) = tokio::sync::oneshot::channel();
     socket.clone().spawn(Box::pin(async move {
@@ -123,6 +125,23 @@ async fn send(transmits: Vec<(u16, usize, usize)>, full: Vec<bool>) -> Vec<usize
 fn a_call_carries_as_many_datagrams_as_the_kernel_takes() {
     assert_eq!(send(vec![(1, 1472, 7 * 1472); 14], Vec::new()), [44, 44, 10]);
     assert_eq!(send(vec![(1, 8972, 7 * 8972); 2], Vec::new()), [7, 7]);
+}
+
+#[tokio::test]
+async fn a_mesh_reports_a_socket_that_has_stopped_batching_but_not_one_that_never_could() {
+    for (at_start, is_lost) in [(64, true), (1, false)] {
+        let socket = Arc::new(Recorder {
+            calls: Mutex::default(),
+            full: Mutex::default(),
+            segments_max: at_start.into(),
+        });
+        let (site, bound) = (Site::new(1), socket.clone());
+        let mesh =
+            site.start_on(site.config(1), &SocketFactory::simulated(move |_| Ok(bound.clone()))).unwrap();
+        assert!(!mesh.has_lost_batching());
+        socket.segments_max.store(1, Ordering::Relaxed);
+        assert_eq!(mesh.has_lost_batching(), is_lost);
+    }
 }
 
 fn any_transmit() -> impl Strategy<Value = (u16, usize, usize)> {

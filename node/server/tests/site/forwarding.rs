@@ -1,7 +1,7 @@
 //! A request that needs the home site is forwarded to it, and its client reads its own write.
 
 use futures_util::future::join_all;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::harness::{Client, Request, User, noise, wait_for};
 use crate::share_bounds::two_sites;
@@ -76,6 +76,22 @@ async fn the_home_site_applies_its_own_bans_and_quotas_and_the_limits_of_the_key
     lyon.admin("BanUser", json!({ "user": "alice", "banned": true })).await;
     create(&job, "out/b").await.expect_error(403, "AccessDenied");
     job.put("/user-alice/out/b", "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn both_sites_audit_a_forwarded_request_under_one_id() {
+    let (lyon, beijing, alice) = two_sites().await;
+    let response = beijing.client_like(&alice.client).s3("DELETE", "/user-alice?policy").await;
+    let id = response.expect(204).header("x-amz-request-id");
+    for (site, forwarded_by) in [(&lyon, json!("beijing")), (&beijing, Value::Null)] {
+        let entry = || {
+            let log = std::fs::read_to_string(site.dir().join("node1/audit/requests.jsonl")).ok()?;
+            serde_json::from_str::<Value>(log.lines().find(|line| line.contains(id))?).ok()
+        };
+        wait_for("the request is logged", async || entry().is_some()).await;
+        let entry = entry().unwrap();
+        assert_eq!((&entry["user"], &entry["forwarded_by"]), (&json!("alice"), &forwarded_by));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
