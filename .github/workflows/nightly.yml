@@ -16,7 +16,7 @@ jobs:
   seeds:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
-    container: rust:1.95.0-bookworm
+    container: rust:1.100.1-bookworm
     strategy:
       fail-fast: false
       matrix:
@@ -31,7 +31,7 @@ jobs:
   advisories:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: rust:1.95.0-bookworm
+    container: rust:1.100.1-bookworm
     steps:
       - uses: actions/checkout@v4
       - run: cargo install --locked cargo-audit

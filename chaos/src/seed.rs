@@ -1,7 +1,7 @@
 //! Derives independent streams of random numbers from the one seed of a drill.
 
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 /// How much is drawn from one stream changes nothing in the others, so a fault can be left out without moving the rest.
 pub(crate) fn stream(seed: u64, name: &str) -> SmallRng {

@@ -16,7 +16,7 @@ use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
 use mucura_line::{Counts, Quality, Relay, Way};
 pub(crate) use processors::Ticks;
-use rand::Rng as _;
+use rand::RngExt as _;
 pub use sandbox::{ensure_testbed_possible, start_sandbox};
 use tokio::process::Command;
 

@@ -15,7 +15,7 @@ use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, iter};
 use futures_util::{FutureExt as _, StreamExt as _};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::body::Body;

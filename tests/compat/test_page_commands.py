@@ -7,7 +7,7 @@ from harness import manual, surface
 from harness.demo import REPOSITORY
 
 # A test that imports one of these takes its commands from the pages.
-READERS = re.compile(r"import .*\b(Page|Pages|Terminal|commands)\b|^class Page\b", re.M)
+READERS = re.compile(r"import .*\b(Page|Pages|Terminal|commands)\b|^class Page\b|manual\.Terminal", re.M)
 
 
 def strings_of_page_tests():
@@ -17,12 +17,13 @@ def strings_of_page_tests():
         source = path.read_text()
         if not READERS.search(source):
             continue
+        page_of_module = set(re.findall(r'^PAGE = "(.+)"', source, re.M))
         for definition in ast.parse(source).body:
             constants = [node.value for node in ast.walk(definition) if isinstance(node, ast.Constant)]
             found = {constant for constant in constants if isinstance(constant, str)}
             strings |= found
             if ".run_all(" in ast.unparse(definition):
-                whole_pages |= {page for page in found if page.endswith(".md")}
+                whole_pages |= {page for page in found if page.endswith(".md")} or page_of_module
     return strings, whole_pages
 
 

@@ -26,7 +26,7 @@ class IdentityProvider:
     def __init__(self, *demos):
         modules = os.environ.get("MUCURA_PROVIDER_MODULES")
         if not modules:
-            pytest.skip("needs Node.js 20 or later, and npm's oidc-provider, which tests/run installs")
+            pytest.skip("needs Node.js 26 or later, and npm's oidc-provider, which tests/run installs")
         self._ports, self._process = PortBlock(), None
         self._log = demos[0].root / "provider.txt"
         self.ca_certificate = demos[0].described.get("ca_certificate")

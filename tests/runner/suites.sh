@@ -148,7 +148,7 @@ suite_arm() {
     local -x CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=$linker
     local emulator=(qemu-aarch64 -L /usr/aarch64-linux-gnu)
     local -x CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER=${emulator[*]}
-    local options=(--locked --ignore-rust-version --target "$target" --target-dir "$TARGET/arm") program
+    local options=(--locked --target "$target" --target-dir "$TARGET/arm") program
     if [[ ! -d $(rustc --print target-libdir --target "$target") ]]; then
         skip "arm: Rust lacks the target (rustup target add $target)"
         return

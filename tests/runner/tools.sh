@@ -2,7 +2,7 @@
 # Only `install_packages` changes anything outside the checkout and the user's caches.
 
 # The version whose rustfmt and clippy the code is held to.
-RUST_VERSION=1.95.0
+RUST_VERSION=1.100.1
 WEB=node/console/web
 VENV=${MUCURA_VENV:-.venv}
 PYTHON=$(realpath -m "$VENV")/bin/python
@@ -19,7 +19,7 @@ SYNC_CLIENT_PACKAGES=(nextcloud-desktop nextcloud-desktop-cmd qt6-qpa-plugins qt
     qml6-module-qtquick-effects qml6-module-qtquick-dialogs)
 
 # Programs or files, each with the Debian package that has it.
-DEFAULT_TIER_PROGRAMS=(cc:build-essential git:git openssl:openssl rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium
+DEFAULT_TIER_PROGRAMS=(cc:build-essential git:git openssl:openssl rclone:rclone curl:curl chromium:chromium
     chromium-headless-shell:chromium-headless-shell nextcloudcmd:nextcloud-desktop-cmd)
 FULL_TIER_PROGRAMS=(
     # Clients.
@@ -69,7 +69,7 @@ has_pinned_clippy() {
 }
 
 has_recent_node() {
-    node --eval 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null
+    node --eval 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' 2>/dev/null
 }
 
 # Names what a run without skipped tests needs, and Debian 12 cannot install.
@@ -78,7 +78,7 @@ require_toolchains() {
     choose_rust
     has_pinned_clippy && cargo fmt --version &>/dev/null ||
         missing+=("Rust $RUST_VERSION with clippy and rustfmt (rustup toolchain install $RUST_VERSION)")
-    has_recent_node || missing+=("Node.js 20 or later with npm (Debian 12 has only Node.js 18)")
+    has_recent_node || missing+=("Node.js 26 or later with npm (https://nodejs.org)")
     ((${#missing[@]})) || return 0
     printf 'missing: %s\n' "${missing[@]}" >&2
     return 2
@@ -248,7 +248,7 @@ install_web_tools() {
     (cd "$WEB" && npm ci --silent --include=dev) && echo "$wanted" >"$stamp"
 }
 
-# Installs the OpenID Connect provider in the same way. It needs Node.js 20.
+# Installs the OpenID Connect provider in the same way.
 install_provider() {
     has_recent_node || return 0
     install_npm tests/accounts/provider "${XDG_CACHE_HOME:-$HOME/.cache}/mucura/provider" MUCURA_PROVIDER_MODULES

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::{Rng, RngExt as _};
 use tokio::time::Instant;
 
 const MILLION: u32 = 1_000_000;

@@ -1,6 +1,6 @@
 //! Gives nodes a wrong wall clock, by libfaketime.
 
-use rand::Rng as _;
+use rand::RngExt as _;
 
 use super::{Fault, Injection, Need, Radius};
 use crate::deployment::Machine;

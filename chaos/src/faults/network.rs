@@ -104,7 +104,7 @@ async fn bridge(fault: &Injection<'_>) -> anyhow::Result<()> {
 
 async fn one_way(fault: &Injection<'_>) -> anyhow::Result<()> {
     let (victim, nodes) = (fault.hit_one()?, fault.site.members());
-    let is_deaf: bool = rand::Rng::random(&mut *fault.random.borrow_mut());
+    let is_deaf: bool = rand::RngExt::random(&mut *fault.random.borrow_mut());
     partition(fault, &nodes, |to, from| nodes[if is_deaf { to } else { from }].name != victim.name).await?;
     fault.hold().await;
     Ok(())

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use md5::{Digest as _, Md5};
-use rand::Rng;
+use rand::{Rng, RngExt as _};
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;

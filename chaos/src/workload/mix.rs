@@ -2,7 +2,7 @@
 //!
 //! Keys are used for some seconds and then left alone. So their last writes stay until the audit, where a loss would show.
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use rand::seq::IteratorRandom as _;
 

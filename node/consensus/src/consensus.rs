@@ -182,8 +182,8 @@ impl Consensus {
         self.change_members(MemberChange::Remove { node: node.0 }, limit).await
     }
 
-    /// Ends a change of the voters that broke off because its leader failed. Until then, every decision needs a
-    /// majority of the old voters and one of the new.
+    /// Leaves a joint configuration, in which every decision needs a majority of the old voters and one of the new.
+    /// Releases before 0.21 changed voters through one, and stayed in it if the leader failed meanwhile.
     ///
     /// # Errors
     /// `MembersRefused`: the change is still under way; `NoLeader`, `Timeout`, `Stopped`.

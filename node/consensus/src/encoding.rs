@@ -151,7 +151,7 @@ impl TryFrom<WireSnapshotMeta> for SnapshotMeta {
 pub(crate) fn encode<T: Serialize>(value: &T) -> Bytes {
     // This fails only for types that postcard does not support; the tests
     // encode each type.
-    postcard::to_extend(value, vec![FORMAT]).unwrap_or_default().into()
+    postcard::to_vec(&(FORMAT, value)).unwrap_or_default().into()
 }
 
 pub(crate) fn decode<'a, T: Deserialize<'a>>(what: &'static str, bytes: &'a [u8]) -> Result<T, Malformed> {
@@ -159,7 +159,7 @@ pub(crate) fn decode<'a, T: Deserialize<'a>>(what: &'static str, bytes: &'a [u8]
         Some((&FORMAT, rest)) => match postcard::take_from_bytes(rest) {
             Ok((value, [])) => Ok(value),
             Ok((_, rest)) => Err(Malformed::new(what, format!("{} bytes left over", rest.len()))),
-            Err(e) => Err(Malformed::new(what, e)),
+            Err(e) => Err(Malformed::new(what, mucura_metadata::postcard_cause(&e))),
         },
         Some((format, _)) => {
             Err(Malformed::new(what, format!("format {format} is not known to this version")))

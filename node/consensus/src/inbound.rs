@@ -9,7 +9,8 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use mucura_metadata::Envelope;
 use mucura_types::{NodeId, PlantedBug, SessionId, Timestamp, is_planted};
-use openraft::raft::{AppendEntriesRequest, VoteRequest};
+use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::raft::AppendEntriesRequest;
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -78,7 +79,8 @@ impl Shared {
                 Ok(answer(&AppendReply::from(response)))
             }
             Method::Vote | Method::PreVote => {
-                let request: VoteRequest<Types> = decode_call::<RequestVote>(group, &payload)?.into();
+                let own_vote = raft.metrics().borrow_watched().vote;
+                let request = decode_call::<RequestVote>(group, &payload)?.into_request(own_vote);
                 if !rollback.may_vote_for(request.last_log_id) {
                     return Err(HandleError::NotRunning);
                 }

@@ -8,12 +8,11 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
-use openraft::{BasicNode, ChangeMembers as Change, Raft, ServerState};
+use openraft::{BasicNode, ChangeMembers as Change, ServerState};
 use tokio::time::timeout;
 
 use crate::error::ConsensusError;
 use crate::leader_call::{Attempt, LeaderRequest};
-use crate::machine::Machine;
 use crate::message::{ChangeMembers, ChangeMembersReply, MemberChange, Method};
 use crate::raft_types::Types;
 use crate::running::Running;
@@ -71,36 +70,23 @@ async fn change(
             }
             // As a voter the node would count for the majority before it can help to reach it.
             until_caught_up(running, node).await;
-            change_to_its_end(raft, Change::AddVoterIds(BTreeSet::from([node])), LEAVES).await?;
+            raft.change_membership(Change::AddVoterIds(BTreeSet::from([node])), LEAVES).await?;
         }
         MemberChange::TakeVote { node } if voters.contains(&node) => {
-            change_to_its_end(raft, Change::RemoveVoters(BTreeSet::from([node])), KEEPS_FOLLOWING).await?;
+            raft.change_membership(Change::RemoveVoters(BTreeSet::from([node])), KEEPS_FOLLOWING).await?;
         }
         MemberChange::TakeVote { .. } => {}
         MemberChange::Remove { node } if voters.contains(&node) => {
-            change_to_its_end(raft, Change::RemoveVoters(BTreeSet::from([node])), LEAVES).await?;
+            raft.change_membership(Change::RemoveVoters(BTreeSet::from([node])), LEAVES).await?;
         }
         MemberChange::Remove { node } if is_member(node) => {
             raft.change_membership(Change::RemoveNodes(BTreeSet::from([node])), false).await?;
         }
         MemberChange::Remove { .. } => {}
-        // openraft goes on to the voters that the unfinished change was to lead to.
-        MemberChange::Finish => change_to_its_end(raft, Change::AddVoterIds(BTreeSet::new()), LEAVES).await?,
+        // openraft goes on to the last set of voters of the joint configuration.
+        MemberChange::Finish => { raft.change_membership(Change::AddVoterIds(BTreeSet::new()), LEAVES).await?; }
     }
     Ok(())
-}
-
-/// Changes who votes. That takes two log entries, and between them every decision needs a majority of the old
-/// voters and of the new ones. So the change goes on when its caller no longer waits.
-async fn change_to_its_end(
-    raft: &Raft<Types, Machine>,
-    change: Change<u64, BasicNode>,
-    who_had_a_vote: bool,
-) -> Result<(), RaftError<Types, ClientWriteError<Types>>> {
-    let raft = raft.clone();
-    let task = tokio::spawn(async move { raft.change_membership(change, who_had_a_vote).await.map(drop) });
-    // If the task failed, whoever keeps the voters finds the change undone and asks again.
-    task.await.unwrap_or(Ok(()))
 }
 
 /// Waits until the log of a node reaches nearly as far as that of this leader. openraft's own wait ends as soon

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use mucura_metadata::{Envelope, Outcome};
 use mucura_types::GroupId;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, TransferLeaderRequest};
 use openraft::raft::{TransferLeaderResponse, VoteRequest, VoteResponse};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -114,24 +114,27 @@ pub(crate) enum AppendReply {
     HigherVote(WireVote),
 }
 
-impl From<AppendEntriesResponse<Types>> for AppendReply {
-    fn from(response: AppendEntriesResponse<Types>) -> Self {
-        match response {
-            AppendEntriesResponse::Success => Self::Success,
-            AppendEntriesResponse::PartialSuccess(id) => Self::Partial(id.as_ref().map(WireLogId::from)),
-            AppendEntriesResponse::Conflict => Self::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => Self::HigherVote((&vote).into()),
+impl From<AppendResult<Types>> for AppendReply {
+    /// A node always accepts a whole request, so it never replies with `Partial`.
+    fn from(result: AppendResult<Types>) -> Self {
+        match result {
+            Ok(_) => Self::Success,
+            Err(AppendError::Conflict { .. }) => Self::Conflict,
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote((&vote).into()),
         }
     }
 }
 
-impl From<AppendReply> for AppendEntriesResponse<Types> {
-    fn from(reply: AppendReply) -> Self {
-        match reply {
-            AppendReply::Success => Self::Success,
-            AppendReply::Partial(id) => Self::PartialSuccess(id.map(LogId::from)),
-            AppendReply::Conflict => Self::Conflict,
-            AppendReply::HigherVote(vote) => Self::HigherVote(vote.into()),
+impl AppendReply {
+    /// Adds the log ids that the reply leaves out. Returns `None` if it cannot be a reply to `request`.
+    pub(crate) fn into_result(self, request: &AppendEntriesRequest<Types>) -> Option<AppendResult<Types>> {
+        let previous = request.prev_log_id;
+        let last = request.entries.last().map(|entry| entry.log_id).or(previous);
+        match self {
+            Self::Success => Some(Ok(last)),
+            Self::Partial(id) => Some(id.map(LogId::from)).filter(|id| (previous..=last).contains(id)).map(Ok),
+            Self::Conflict => previous.map(|log_id| Err(AppendError::Conflict { log_id, hint: None })),
+            Self::HigherVote(vote) => Some(Err(AppendError::HigherVote(vote.into()))),
         }
     }
 }
@@ -149,15 +152,18 @@ impl From<&VoteRequest<Types>> for RequestVote {
         Self {
             vote: (&request.vote).into(),
             last: request.last_log_id.as_ref().map(WireLogId::from),
-            transfer: request.leadership_transfer,
+            transfer: request.leadership_transfer_from.is_some(),
         }
     }
 }
 
-impl From<RequestVote> for VoteRequest<Types> {
-    fn from(ask: RequestVote) -> Self {
-        let mut request = Self::new(ask.vote.into(), ask.last.map(LogId::from));
-        request.leadership_transfer = ask.transfer;
+impl RequestVote {
+    /// The message does not name the leader that transfers its leadership. It is the leader of the term before the
+    /// candidate's, so the transfer overrides a voter's lease only while the voter's `own_vote` is of that term.
+    pub(crate) fn into_request(self, own_vote: Vote) -> VoteRequest<Types> {
+        let mut request = VoteRequest::<Types>::new(self.vote.into(), self.last.map(LogId::from));
+        let is_next_term = own_vote.leader_id.term.checked_add(1) == Some(request.vote.leader_id.term);
+        request.leadership_transfer_from = (self.transfer && is_next_term).then_some(own_vote);
         request
     }
 }
@@ -349,7 +355,36 @@ pub(crate) enum ChangeMembersReply {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::raft_types::{Entry, LeaderId};
     use crate::rollback::Position;
+
+    #[test]
+    fn a_reply_gets_the_log_ids_of_its_request() {
+        let id = |index| LogId::new(LeaderId { term: 1, node_id: 1 }, index);
+        let result = |reply: AppendReply, prev_log_id, indexes: &[u64]| {
+            let entry = |index: &u64| Entry { log_id: id(*index), payload: openraft::EntryPayload::Blank };
+            let (vote, entries) = (Vote::new_committed(1, 1), indexes.iter().map(entry).collect());
+            reply.into_result(&AppendEntriesRequest { vote, prev_log_id, entries, leader_commit: None })
+        };
+        let partial = |index| AppendReply::Partial(Some((&id(index)).into()));
+        assert_eq!(result(AppendReply::Success, Some(id(4)), &[5, 6]), Some(Ok(Some(id(6)))));
+        assert_eq!(result(AppendReply::Success, Some(id(4)), &[]), Some(Ok(Some(id(4)))));
+        assert_eq!(result(partial(5), Some(id(4)), &[5, 6]), Some(Ok(Some(id(5)))));
+        assert_eq!(result(partial(7), Some(id(4)), &[5, 6]), None);
+        let conflict = AppendError::Conflict { log_id: id(4), hint: None };
+        assert_eq!(result(AppendReply::Conflict, Some(id(4)), &[5]), Some(Err(conflict)));
+        assert_eq!(result(AppendReply::Conflict, None, &[0]), None);
+    }
+
+    #[test]
+    fn a_transfer_overrides_only_the_lease_of_the_term_before_it() {
+        let overrides = |transfer, own_term| {
+            let (own, vote) = (Vote::new_committed(own_term, 1), (&Vote::new(6, 2)).into());
+            RequestVote { vote, last: None, transfer }.into_request(own).leadership_transfer_from == Some(own)
+        };
+        assert!(overrides(true, 5));
+        assert!(!overrides(false, 5) && !overrides(true, 4) && !overrides(true, 6));
+    }
 
     #[test]
     fn the_messages_of_version_1_are_understood() {

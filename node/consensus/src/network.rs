@@ -10,7 +10,7 @@ use mucura_types::{GroupId, MIB, NodeId};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
@@ -175,7 +175,7 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let timeout = match request.entries.is_empty() {
             true => option.hard_ttl(),
             false => option.hard_ttl().max(APPEND_TIMEOUT),
@@ -188,11 +188,10 @@ impl RaftNetworkV2<Types> for Peer {
             )
             .into());
         }
-        let request = Append::from(&request);
         let reply: AppendReply =
-            self.call(Method::Append, RPCTypes::AppendEntries, &request, timeout).await?;
+            self.call(Method::Append, RPCTypes::AppendEntries, &Append::from(&request), timeout).await?;
         self.check_quorum.answered(&vote, self.target);
-        Ok(reply.into())
+        Ok(reply.into_result(&request).ok_or_else(|| Unreachable::from_string("the reply does not fit the request"))?)
     }
 
     async fn vote(

@@ -96,7 +96,7 @@ impl<T> Signed<T> {
             });
         };
         let [high, low] = site.0.to_be_bytes();
-        let mut bytes = postcard::to_extend(&value, vec![VERSION, purpose as u8, high, low])
+        let mut bytes = postcard::to_vec(&(VERSION, purpose as u8, high, low, &value))
             .map_err(|error| AccountError::Internal(error.to_string()))?;
         let (tag, seed) = tag_and_seed(&key, &bytes);
         bytes.extend(tag.as_bytes());

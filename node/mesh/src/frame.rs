@@ -51,7 +51,7 @@ pub(crate) fn message(body: &[u8]) -> Bytes {
 pub(crate) fn header(fields: &impl Serialize) -> Bytes {
     // Writing to a vector does not fail. If it did, the peer would refuse the
     // empty header.
-    message(&postcard::to_stdvec(fields).unwrap_or_default())
+    message(&postcard::to_vec(fields).unwrap_or_default())
 }
 
 /// Decodes a header. Fields that a later version has appended are ignored.

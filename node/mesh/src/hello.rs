@@ -79,7 +79,7 @@ pub(crate) fn negotiate(ours: (u16, u16), theirs: (u16, u16)) -> Result<u16, Ref
 fn encode(start: [u8; 5], fields: &impl Serialize) -> Vec<u8> {
     // Writing to a vector does not fail. If it did, the peer would refuse the
     // empty body.
-    let body = postcard::to_stdvec(fields).unwrap_or_default();
+    let body = postcard::to_vec(fields).unwrap_or_default();
     [&start[..], &body].concat()
 }
 

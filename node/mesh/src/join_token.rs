@@ -129,7 +129,7 @@ impl Body {
     fn bytes(&self) -> Vec<u8> {
         // Writing fixed-size fields and one short string to a vector cannot
         // fail.
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     fn signed(&self) -> Vec<u8> {

@@ -12,6 +12,8 @@ use crate::record::Lineage;
 /// The version byte of version 1. Lower bytes belong to formats that were never released.
 const FIRST_BYTE: u8 = 5;
 
+type PostcardError = postcard::DeserializerError<postcard::UnexpectedEnd, std::convert::Infallible>;
+
 /// A type that can be stored. Only such types can be written to or read from the metadata.
 ///
 /// ```text
@@ -42,7 +44,7 @@ pub struct Version<R> {
     since: u32,
     write: fn(&R, Vec<u8>) -> Vec<u8>,
     /// Also returns the number of bytes that follow the record.
-    read: fn(&[u8]) -> postcard::Result<(R, usize)>,
+    read: fn(&[u8]) -> Result<(R, usize), PostcardError>,
 }
 
 impl<R> Version<R> {
@@ -149,19 +151,19 @@ pub fn decode<R: Record>(bytes: &[u8]) -> Result<R, DecodeError> {
     match (R::VERSIONS[index].read)(body) {
         Ok((record, 0)) => Ok(record),
         Ok((_, rest)) => Err(malformed(R::NAME, &format_args!("{rest} bytes left over"))),
-        Err(error) => Err(malformed(R::NAME, &error)),
+        Err(error) => Err(malformed(R::NAME, &postcard_cause(&error))),
     }
 }
 
 /// Decodes only the fields `P` with which every version of `R` begins.
 pub(crate) fn decode_prefix<R: Record, P: DeserializeOwned>(bytes: &[u8]) -> Result<P, DecodeError> {
     let (_, body) = split_version(R::NAME, R::VERSIONS.len(), bytes)?;
-    take(body).map(|(prefix, _)| prefix).map_err(|error| malformed(R::NAME, &error))
+    take(body).map(|(prefix, _)| prefix).map_err(|error| malformed(R::NAME, &postcard_cause(&error)))
 }
 
 /// The size of a value in postcard, plus one byte for a version. Size limits are checked against this.
 pub(crate) fn encoded_len(value: &impl Serialize) -> usize {
-    1 + postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).unwrap_or(0)
+    1 + postcard::serialized_size(value).unwrap_or(0)
 }
 
 /// Whether every site may write the first version, and each later one needs a newer format version.
@@ -190,16 +192,24 @@ fn split_version<'a>(
     }
 }
 
+/// Describes an error for operators, because postcard prints only the name of its variant.
+pub fn postcard_cause(error: &PostcardError) -> String {
+    match error {
+        PostcardError::Decode(postcard::DecodeError::Pop(_)) => "it ends too early".to_owned(),
+        other => format!("it holds an invalid value: {other}"),
+    }
+}
+
 fn malformed(record: &'static str, detail: &dyn std::fmt::Display) -> DecodeError {
     DecodeError::Malformed { record, detail: detail.to_string() }
 }
 
-fn append<T: Serialize>(value: &T, bytes: Vec<u8>) -> Vec<u8> {
+fn append<T: Serialize>(value: &T, mut bytes: Vec<u8>) -> Vec<u8> {
     // Serialising into memory fails only for types that postcard cannot carry (maps of unknown length).
     // Records are plain structs, and tests encode each.
-    postcard::to_extend(value, bytes).unwrap_or_default()
+    postcard::to_extend(value, &mut bytes).map(|()| bytes).unwrap_or_default()
 }
 
-fn take<T: DeserializeOwned>(bytes: &[u8]) -> postcard::Result<(T, usize)> {
+fn take<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, usize), PostcardError> {
     postcard::take_from_bytes(bytes).map(|(value, rest)| (value, rest.len()))
 }

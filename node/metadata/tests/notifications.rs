@@ -195,7 +195,7 @@ fn enable_versions(rows: &mut Rows, bucket: BucketId, versioning: Versioning) {
 
 /// The record that counts the waiting events of a bucket.
 fn waiting_events(count: u64) -> Bytes {
-    postcard::to_extend(&count, vec![5]).unwrap().into()
+    postcard::to_vec(&(5_u8, count)).unwrap().into()
 }
 
 #[test]

@@ -280,7 +280,7 @@ pub(crate) struct AskLink {
 
 pub(crate) fn encode(message: &impl Serialize) -> Bytes {
     // Writing to a vector does not fail. If it did, the other side would refuse the empty message.
-    postcard::to_stdvec(message).unwrap_or_default().into()
+    postcard::to_vec(message).unwrap_or_default().into()
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, SitesError> {

@@ -53,37 +53,53 @@ macro_rules! number_id {
 
 number_id!(
     /// A site: the nodes of one centre that share one metadata cluster.
-    SiteId, u16, "a site number"
+    SiteId,
+    u16,
+    "a site number"
 );
 number_id!(
     /// A node: one `mucura serve` process with its directory. Numbers are never reused.
-    NodeId, u64, "a node number"
+    NodeId,
+    u64,
+    "a node number"
 );
 number_id!(
     /// A drive: one data directory of a node. Its replacement gets the same number.
-    DriveId, u32, "a drive number"
+    DriveId,
+    u32,
+    "a drive number"
 );
 number_id!(
     /// A Raft group. Today there is one, number 0.
-    GroupId, u32, "a group number"
+    GroupId,
+    u32,
+    "a group number"
 );
 number_id!(
     /// A bucket. A new bucket gets a new id, even if it has the name of a deleted one.
-    BucketId, u64, "a bucket number"
+    BucketId,
+    u64,
+    "a bucket number"
 );
 number_id!(
     /// A period in which one gateway writes. Commands in the log open and end it. Writes that are not
     /// committed by its end become garbage.
-    SessionId, u64, "a session number"
+    SessionId,
+    u64,
+    "a session number"
 );
 number_id!(
     /// A placement table. Each chunk's record has the id of the table by which it was placed.
-    TableId, u32, "a table number"
+    TableId,
+    u32,
+    "a table number"
 );
 
 number_id!(
     /// An external back end, from 1. Numbers are never reused.
-    BackendId, u32, "a back end number"
+    BackendId,
+    u32,
+    "a back end number"
 );
 
 /// The ids that sites of format version 0 gave their users.

@@ -25,7 +25,7 @@ mod tests {
     use crate::{Timestamp, UserId};
 
     fn bytes(value: impl Serialize) -> Vec<u8> {
-        postcard::to_stdvec(&value).unwrap()
+        postcard::to_vec(&value).unwrap()
     }
 
     /// Rows and log entries hold these bytes. If a variant moved, stored bytes would get another meaning.

@@ -15,7 +15,7 @@ const { modules, port, redirects, certificate, key } = JSON.parse(process.argv[2
 const { default: Provider } = await import(pathToFileURL(`${modules}/oidc-provider/lib/index.js`));
 
 // Each start has new keys, as after a rotation.
-// Node.js 20 can hang while it exports a newly generated key as a JWK, so each key is imported from PEM.
+// Node.js can hang while it exports a newly generated key as a JWK, so each key is imported from PEM.
 const pem = { privateKeyEncoding: { type: 'pkcs8', format: 'pem' }, publicKeyEncoding: { type: 'spki', format: 'pem' } };
 const newKey = (type, options) => createPrivateKey(generateKeyPairSync(type, { ...options, ...pem }).privateKey);
 const keys = {

@@ -24,7 +24,7 @@ impl View for KeysOnly {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, ViewError> {
         let entry =
             (RECORD_VERSION, (1u64, 1u64, Some(Value::LocalKey), Bytes::new(), None::<Timestamp>), 1u64);
-        Ok(key.starts_with(&[ENTRY_TABLE]).then(|| postcard::to_stdvec(&entry).unwrap_or_default().into()))
+        Ok(key.starts_with(&[ENTRY_TABLE]).then(|| postcard::to_vec(&entry).unwrap_or_default().into()))
     }
 
     fn scan(

@@ -11,7 +11,7 @@ use std::fmt::Debug;
 use std::io::Write as _;
 
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -142,7 +142,7 @@ fn names(meaning: &str) -> BTreeSet<String> {
 impl Encoding {
     fn encode(self, value: &impl Serialize) -> Vec<u8> {
         match self {
-            Self::Postcard => postcard::to_stdvec(value).unwrap(),
+            Self::Postcard => postcard::to_vec(value).unwrap(),
             Self::Json => serde_json::to_vec(value).unwrap(),
         }
     }

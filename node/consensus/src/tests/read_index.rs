@@ -101,6 +101,6 @@ async fn the_leader_reuses_its_state_until_its_log_gets_an_entry_or_another_vote
     let vote = Vote::new_committed(1000, rival);
     let heartbeat =
         AppendEntriesRequest { vote, prev_log_id: None, entries: Vec::new(), leader_commit: None };
-    running.raft.append_entries(heartbeat).await.unwrap();
+    running.raft.append_entries(heartbeat).await.unwrap().unwrap();
     assert!(running.leadership.current().await.is_none());
 }

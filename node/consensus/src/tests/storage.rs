@@ -178,15 +178,20 @@ async fn a_newcomer_votes_only_once_it_has_caught_up() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_of_voters_whose_leader_fails_is_finished_by_another() {
+async fn a_joint_configuration_whose_leader_fails_is_finished_by_another() {
     let mut cluster = Cluster::simulated(3, 44);
     cluster.begin().await;
     let old = cluster.leader().await;
-    cluster.add(4, Machine::Simulated(Box::new(mucura_runtime::Runtime::simulated(97, 0))));
-    cluster.start(4).await;
+    for node in [4, 5] {
+        cluster.add(node, Machine::Simulated(Box::new(mucura_runtime::Runtime::simulated(93 + node, 0))));
+        cluster.start(node).await;
+    }
     let through = cluster.follower_among(&[1, 2, 3]).await;
     let is_changing = async |cluster: &Cluster| cluster.node(through).status().await.is_changing;
-    let add = cluster.node(through).add_voter(NodeId(4), "node-4:7".into(), LONG);
+    // Adding two voters at once needs a joint configuration.
+    let voters = [4, 5].map(|node| (node, openraft::BasicNode::new(format!("node-{node}:7"))));
+    let raft = cluster.node(old).shared.running().unwrap().raft.clone();
+    let add = async move { raft.change_membership(openraft::ChangeMembers::AddVoters(voters.into()), false).await };
     tokio::select! {
         biased;
         () = async { while !is_changing(&cluster).await { sleep(Duration::from_micros(200)).await } } => {}
@@ -198,7 +203,7 @@ async fn a_change_of_voters_whose_leader_fails_is_finished_by_another() {
     assert!(is_changing(&cluster).await, "nobody has finished it");
     cluster.node(through).finish_change(LONG).await.unwrap();
     let status = cluster.node(through).status().await;
-    assert!(!status.is_changing && status.members.iter().filter(|member| member.voter).count() == 4);
+    assert!(!status.is_changing && status.members.iter().filter(|member| member.voter).count() == 5);
 }
 
 #[tokio::test(start_paused = true)]

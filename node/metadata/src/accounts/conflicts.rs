@@ -21,7 +21,7 @@ pub(super) struct State {
 impl State {
     /// Two sites can give different merges the same version. All sites put these into the same order.
     pub(super) fn is_newer_than(&self, old: &Self) -> bool {
-        let rank = |state: &Self| (state.history.clone(), postcard::to_stdvec(&state.record.value).ok());
+        let rank = |state: &Self| (state.history.clone(), postcard::to_vec(&state.record.value).ok());
         self.record.version > old.record.version
             || (self.record.version == old.record.version && self.history.is_some() && rank(self) > rank(old))
     }

@@ -28,7 +28,7 @@ fn each_command_has_its_own_number_and_a_known_format_version() {
 
 #[test]
 fn an_unknown_number_is_refused() {
-    let read = |number: u32| postcard::from_bytes::<Command>(&postcard::to_extend(&number, vec![]).unwrap());
+    let read = |number: u32| postcard::from_bytes::<Command>(&postcard::to_vec(&number).unwrap());
     assert_eq!(read(56), Ok(EndRecovery.into()));
     assert!(read(u32::MAX).is_err());
 }

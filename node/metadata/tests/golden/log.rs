@@ -60,7 +60,7 @@ impl Log {
         let missed = matches!(reply, Reply::Deleted { existed: false, marker: false, .. });
         let has_written = done.writes.keys().any(|key| key != CLOCK_KEY || name == "AcceptClock");
         assert!(!missed && has_written, "{name} at {sequence} did nothing");
-        let effect = postcard::to_extend(&(&done.writes, &reply), Vec::new()).unwrap();
+        let effect = postcard::to_vec(&(&done.writes, &reply)).unwrap();
         let [encoding, effect] = [&bytes[..], &effect].map(|bytes| blake3::hash(bytes).to_hex());
         self.effects.push(format!("{name} {encoding:.16} {effect:.16}"));
         for (key, value) in done.writes {

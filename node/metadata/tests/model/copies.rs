@@ -345,9 +345,9 @@ fn overwrites_are_undone_to_the_state_at_a_time_and_nothing_is_destroyed_by_that
 fn the_commands_of_format_version_2_keep_their_bytes_and_their_effects() {
     let mut hash = blake3::Hasher::new();
     let mut run = |world: &mut World, site: usize, command: Command| {
-        hash.update(&postcard::to_extend(&command, Vec::new()).unwrap());
+        hash.update(&postcard::to_vec(&command).unwrap());
         world.sites[site].one(command).unwrap();
-        hash.update(&postcard::to_extend(&world.sites[site].rows, Vec::new()).unwrap());
+        hash.update(&postcard::to_vec(&world.sites[site].rows).unwrap());
     };
     let mut world = lose_home(Versioning::Never, 2);
     let (bucket, home, copy) = (world.bucket, world.sites[HOME].id, world.sites[COPY].id);

@@ -76,7 +76,7 @@ impl Store {
         users: BTreeMap<String, UserId>,
         skips_policy: bool,
     ) -> Result<BucketId, StoreError> {
-        let (keys, plain) = (self.node_keys(), postcard::to_stdvec(secrets).map_err(StoreError::internal)?);
+        let (keys, plain) = (self.node_keys(), postcard::to_vec(secrets).map_err(StoreError::internal)?);
         let sealed_secrets = keys.site_keys().seal(SECRETS_PURPOSE, &plain, &*keys.entropy)?.into();
         let start = StartImport {
             name: name.to_owned(),

@@ -300,7 +300,7 @@ pub(crate) fn decode_health(
 
 pub(crate) fn encode<T: Serialize>(message: &T) -> Vec<u8> {
     // Serialising plain structs into memory cannot fail: see `metadata::encode`.
-    postcard::to_extend(message, Vec::new()).unwrap_or_default()
+    postcard::to_vec(message).unwrap_or_default()
 }
 
 pub(crate) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, ShardFault> {

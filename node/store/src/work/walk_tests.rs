@@ -206,7 +206,7 @@ proptest! {
         let mut throughout = site.rows_there.clone();
         let (mut place, mut met, mut changes) = (Some(Place::default()), Vec::new(), meanwhile.iter());
         while let Some(at) = place {
-            let at = postcard::from_bytes(&postcard::to_extend(&at, Vec::new()).unwrap()).unwrap();
+            let at = postcard::from_bytes(&postcard::to_vec(&at).unwrap()).unwrap();
             let mut collector =
                 Collector { bucket: BucketId(0), met: Vec::new(), followed: Vec::new(), most };
             let page = page(&site.rows, at, rows, &mut collector).unwrap();
