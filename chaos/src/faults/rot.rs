@@ -140,7 +140,7 @@ pub(super) fn flip_bits(fault: &Injection<'_>, path: &Path, count: usize) -> std
     let random = &mut *fault.random.borrow_mut();
     let used = (0..).zip(bytes).filter(|(_, byte)| *byte != 0);
     let mut places = vec![(0, 0); count];
-    let found = used.choose_multiple_fill(random, &mut places);
+    let found = used.sample_fill(random, &mut places);
     places[..found].iter().try_for_each(|(offset, byte)| {
         file.write_all_at(&[byte ^ (1u8 << random.random_range(0..8))], *offset)
     })

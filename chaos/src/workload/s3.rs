@@ -120,9 +120,9 @@ impl S3 {
     pub(super) fn new() -> anyhow::Result<Self> {
         let mut authorities = rustls::RootCertStore::empty();
         authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        let tls =
-            rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        let tls = tls
+        #[expect(deprecated, reason = "the nodes use ring too, and offer no post-quantum key exchange")]
+        let provider = rustls::crypto::ring::default_provider();
+        let tls = rustls::ClientConfig::builder_with_provider(Arc::new(provider))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(authorities)
             .with_no_client_auth();

@@ -108,7 +108,7 @@ impl Connection {
         *request.method_mut() = method;
         *request.uri_mut() = target.into();
         *request.headers_mut() = headers;
-        if let Ok(host) = HeaderValue::from_str(&self.host) {
+        if let Ok(host) = HeaderValue::from_bytes(self.host.as_bytes()) {
             request.headers_mut().entry(header::HOST).or_insert(host);
         }
         // After an answer, the connection takes a moment until it takes the next request.

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use rustls::crypto::ring::default_provider;
 use rustls::{ClientConfig, RootCertStore};
 
 use crate::dialer::Dialer;
@@ -19,7 +18,7 @@ pub struct Outbound {
 impl Outbound {
     /// A connector for HTTP/1.1.
     pub fn connector(self) -> Result<HttpsConnector<Dialer>, rustls::Error> {
-        let tls = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        let tls = ClientConfig::builder_with_provider(Arc::new(mucura_runtime::tls_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(self.authorities)
             .with_no_client_auth();

@@ -116,7 +116,8 @@ impl S3Client {
         let (mut head, body) = built.map_err(BackendError::failed)?.into_parts();
         head.headers.insert("user-agent", HeaderValue::from_static("Mucura"));
         for (name, value) in request.headers {
-            head.headers.insert(name, HeaderValue::from_str(&value).map_err(BackendError::failed)?);
+            head.headers
+                .insert(name, HeaderValue::from_bytes(value.as_bytes()).map_err(BackendError::failed)?);
         }
         // Every blob is read back and authenticated, so its upload needs no hash.
         let (target, now_ms) = (Expected { region, service: "s3" }, self.clock.now_ms());

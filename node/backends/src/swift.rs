@@ -125,9 +125,7 @@ impl Swift {
     }
 
     async fn log_in_at_swift(&self) -> Result<Login, LoginFailure> {
-        let request = Request::get(&self.endpoint.auth_url)
-            .header("x-auth-user", &self.endpoint.user)
-            .header("x-auth-key", &self.password);
+        let request = login_request(&self.endpoint.auth_url, &self.endpoint.user, &self.password);
         let reply = accepted(self.exchange(request.body(Vec::new())).await?)?;
         Ok(Login {
             token: required(&reply, "x-auth-token")?,
@@ -272,5 +270,21 @@ impl Backend for Swift {
                 false => Ok(()),
             }
         })
+    }
+}
+
+fn login_request(url: &str, user: &str, password: &str) -> http::request::Builder {
+    Request::get(url).header("x-auth-user", user.as_bytes()).header("x-auth-key", password.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_and_a_password_beyond_ascii_are_sent_as_utf8() {
+        let request = login_request("http://swift/auth", "équipe:李", "clé").body(()).unwrap();
+        assert_eq!(request.headers()["x-auth-user"], "équipe:李");
+        assert_eq!(request.headers()["x-auth-key"], "clé");
     }
 }

@@ -221,7 +221,9 @@ mod tests {
             stripe.resize(profile.shards() * 64, 0);
             ErasureCode::new(profile).unwrap().encode_stripe(&mut stripe).unwrap();
             stripe
-                .chunks_exact(64)
+                .as_chunks::<64>()
+                .0
+                .iter()
                 .skip(profile.data())
                 .map(|cell| hex::encode(&cell[..16]))
                 .collect::<Vec<_>>()

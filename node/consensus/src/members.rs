@@ -84,7 +84,9 @@ async fn change(
         }
         MemberChange::Remove { .. } => {}
         // openraft goes on to the last set of voters of the joint configuration.
-        MemberChange::Finish => { raft.change_membership(Change::AddVoterIds(BTreeSet::new()), LEAVES).await?; }
+        MemberChange::Finish => {
+            raft.change_membership(Change::AddVoterIds(BTreeSet::new()), LEAVES).await?;
+        }
     }
     Ok(())
 }

@@ -132,7 +132,9 @@ impl AppendReply {
         let last = request.entries.last().map(|entry| entry.log_id).or(previous);
         match self {
             Self::Success => Some(Ok(last)),
-            Self::Partial(id) => Some(id.map(LogId::from)).filter(|id| (previous..=last).contains(id)).map(Ok),
+            Self::Partial(id) => {
+                Some(id.map(LogId::from)).filter(|id| (previous..=last).contains(id)).map(Ok)
+            }
             Self::Conflict => previous.map(|log_id| Err(AppendError::Conflict { log_id, hint: None })),
             Self::HigherVote(vote) => Some(Err(AppendError::HigherVote(vote.into()))),
         }

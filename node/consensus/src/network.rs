@@ -10,8 +10,8 @@ use mucura_types::{GroupId, MIB, NodeId};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use serde::Serialize;
@@ -191,7 +191,9 @@ impl RaftNetworkV2<Types> for Peer {
         let reply: AppendReply =
             self.call(Method::Append, RPCTypes::AppendEntries, &Append::from(&request), timeout).await?;
         self.check_quorum.answered(&vote, self.target);
-        Ok(reply.into_result(&request).ok_or_else(|| Unreachable::from_string("the reply does not fit the request"))?)
+        Ok(reply
+            .into_result(&request)
+            .ok_or_else(|| Unreachable::from_string("the reply does not fit the request"))?)
     }
 
     async fn vote(

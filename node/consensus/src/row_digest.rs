@@ -33,8 +33,8 @@ impl RowDigest {
     /// The digest as bytes, for comparison.
     pub(crate) fn to_bytes(self) -> [u8; 32] {
         let mut bytes = [0; 32];
-        for (lane, number) in bytes.chunks_exact_mut(8).zip(self.0) {
-            lane.copy_from_slice(&number.to_be_bytes());
+        for (lane, number) in bytes.as_chunks_mut().0.iter_mut().zip(self.0) {
+            *lane = number.to_be_bytes();
         }
         bytes
     }
@@ -45,9 +45,8 @@ impl RowDigest {
         hasher.update(key);
         hasher.update(value);
         let hash = hasher.finalize();
-        for (lane, bytes) in self.0.iter_mut().zip(hash.as_bytes().chunks_exact(8)) {
-            let number = bytes.iter().fold(0, |number, byte| (number << 8) | u64::from(*byte));
-            *lane = step(*lane, number);
+        for (lane, bytes) in self.0.iter_mut().zip(hash.as_bytes().as_chunks().0) {
+            *lane = step(*lane, u64::from_be_bytes(*bytes));
         }
     }
 }

@@ -78,8 +78,8 @@ pub(crate) fn viewer(visit: &Visit) -> Response {
 fn with_policy(page: Markup, policy: &str) -> Response {
     let mut response = (HTML, page.into_string()).into_response();
     // Without a valid policy, the strict one of all other pages applies.
-    response
-        .headers_mut()
-        .extend(HeaderValue::from_str(policy).map(|policy| (header::CONTENT_SECURITY_POLICY, policy)));
+    response.headers_mut().extend(
+        HeaderValue::from_bytes(policy.as_bytes()).map(|policy| (header::CONTENT_SECURITY_POLICY, policy)),
+    );
     response
 }

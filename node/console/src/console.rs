@@ -112,7 +112,7 @@ async fn serve(State(console): State<Arc<Console>>, request: Request) -> Respons
     };
     let cookie = chosen
         .map(|chosen| format!("{LANGUAGE_COOKIE}={}; Path=/; Max-Age=31536000; SameSite=Lax", chosen.tag()));
-    if let Some(cookie) = cookie.and_then(|cookie| HeaderValue::from_str(&cookie).ok()) {
+    if let Some(cookie) = cookie.and_then(|cookie| HeaderValue::from_bytes(cookie.as_bytes()).ok()) {
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }
     for (name, value) in HEADERS {

@@ -215,7 +215,8 @@ pub(crate) fn protect(response: &mut Response, name: &str, inline: Option<&'stat
     headers
         .insert(header::CONTENT_TYPE, HeaderValue::from_static(inline.unwrap_or("application/octet-stream")));
     let how = if inline.is_some() { "inline" } else { "attachment" };
-    let disposition = HeaderValue::from_str(&format!("{how}; filename*=UTF-8''{}", encode_path(name)));
+    let disposition =
+        HeaderValue::from_bytes(format!("{how}; filename*=UTF-8''{}", encode_path(name)).as_bytes());
     headers
         .insert(header::CONTENT_DISPOSITION, disposition.unwrap_or(HeaderValue::from_static("attachment")));
     // Chrome's viewer of PDF does not work in a sandbox.

@@ -115,7 +115,7 @@ pub(crate) fn redirect(
     to: &str,
     cookies: impl IntoIterator<Item = Option<(HeaderName, HeaderValue)>>,
 ) -> Response {
-    let mut response = (StatusCode::SEE_OTHER, [(header::LOCATION, to)]).into_response();
+    let mut response = (StatusCode::SEE_OTHER, [(header::LOCATION, to.as_bytes())]).into_response();
     for (name, value) in cookies.into_iter().flatten() {
         response.headers_mut().append(name, value);
     }
@@ -138,5 +138,15 @@ pub(crate) fn new_password_fields(visit: &Visit, user: &str) -> Markup {
             (visit.say("The same password again", "Le même mot de passe", "再次输入密码"))
             input type="password" name="again" autocomplete="new-password" required;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_redirect_can_lead_to_a_url_beyond_ascii() {
+        assert_eq!(redirect("/files/thèse", []).headers()[header::LOCATION], "/files/thèse");
     }
 }

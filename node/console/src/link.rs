@@ -60,7 +60,7 @@ pub(crate) async fn serve(visit: &Visit) -> Response {
     let s3_url = &visit.console.config.s3_url;
     let policy = crate::console::SECURITY_POLICY
         .replace("form-action 'self'", &format!("form-action 'self' {s3_url}"));
-    if let Ok(policy) = HeaderValue::from_str(&policy) {
+    if let Ok(policy) = HeaderValue::from_bytes(policy.as_bytes()) {
         response.headers_mut().entry(header::CONTENT_SECURITY_POLICY).or_insert(policy);
     }
     response
@@ -191,7 +191,7 @@ impl<'a> Opened<'a> {
         let signed = presign(&credentials, target, &method, &uri, &HeaderMap::new(), seconds, now.0)
             .map_err(|_| no_such_page())?;
         let location = format!("{}{signed}", self.request.console.config.s3_url.trim_end_matches('/'));
-        Ok((StatusCode::TEMPORARY_REDIRECT, [(header::LOCATION, location)]).into_response())
+        Ok((StatusCode::TEMPORARY_REDIRECT, [(header::LOCATION, location.as_bytes())]).into_response())
     }
 
     /// What a program needs to use the link with an S3 client.

@@ -168,7 +168,7 @@ impl Visit {
         let end = if value.is_empty() { "; Max-Age=0" } else { "" };
         let line =
             format!("{}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{end}", self.cookie_name(cookie));
-        Some((header::SET_COOKIE, HeaderValue::from_str(&line).ok()?))
+        Some((header::SET_COOKIE, HeaderValue::from_bytes(line.as_bytes()).ok()?))
     }
 
     /// The person who is signed in in this browser, if the session is still valid.

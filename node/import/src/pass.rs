@@ -210,7 +210,7 @@ impl Pass {
     }
 
     async fn copy_objects(&self, mut done: String, run: &WorkRun) -> Result<(), ImportError> {
-        let mut marker: Option<Marker> = Some((done.clone(), None)).filter(|_| !done.is_empty());
+        let mut marker: Option<Marker> = (!done.is_empty()).then(|| (done.clone(), None));
         let mut histories: BTreeMap<String, Vec<ListedEntry>> = BTreeMap::new();
         let mut listed_ahead = None;
         loop {

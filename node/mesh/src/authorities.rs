@@ -45,7 +45,7 @@ impl Authorities {
         if roots.is_empty() {
             return Ok(false);
         }
-        let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms.all;
+        let algorithms = mucura_runtime::tls_provider().signature_verification_algorithms.all;
         let moment = valid_moment(cert, UnixTime::since_unix_epoch(std::time::Duration::ZERO));
         let cert = ParsedCertificate::try_from(cert).map_err(|e| crypto("read a certificate", e))?;
         Ok(verify_server_cert_signed_by_trust_anchor(&cert, &roots, &[], moment, algorithms).is_ok())

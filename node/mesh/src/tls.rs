@@ -145,7 +145,7 @@ pub(crate) fn anonymous(ca_fingerprint: [u8; 32], clock: Arc<dyn Clock>) -> Arc<
 fn provider() -> Arc<CryptoProvider> {
     let cipher_suites =
         vec![TLS13_AES_128_GCM_SHA256, TLS13_AES_256_GCM_SHA384, TLS13_CHACHA20_POLY1305_SHA256];
-    Arc::new(CryptoProvider { cipher_suites, ..rustls::crypto::ring::default_provider() })
+    Arc::new(CryptoProvider { cipher_suites, ..mucura_runtime::tls_provider() })
 }
 
 struct WallClock(Arc<dyn Clock>);

@@ -51,7 +51,7 @@ pub mod usual_homes;
 mod view;
 
 pub use batch::{Batch, Envelope, SEQUENCE_WINDOW};
-pub use codec::{postcard_cause, DecodeError, Record, Version, decode, encode, encode_single_version};
+pub use codec::{DecodeError, Record, Version, decode, encode, encode_single_version, postcard_cause};
 pub use command::*;
 pub use decide::chunk::MOVED_CHUNKS_MAX;
 pub use decide::copies::REPLICATION_DOCUMENT_BYTES_MAX;

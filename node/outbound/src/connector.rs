@@ -45,7 +45,7 @@ impl Connector {
         } else {
             variable("HTTPS_PROXY")
         };
-        let proxies = Matcher::builder().https(proxy).no(format!("{LOCAL_HOSTS},{exceptions}")).build();
+        let proxies = Matcher::builder().https(proxy).no(format!("{LOCAL_HOSTS},{exceptions}")).build_lossy();
         Self { tcp, proxies, first, time_limit }
     }
 

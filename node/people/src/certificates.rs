@@ -102,7 +102,7 @@ impl AccountService {
         let opened = self.read(move |accounts| {
             let Ticket { holder, state, expires } =
                 Signed::open(accounts, Purpose::CertificateTicket, &ticket)?.value;
-            let state = Some(state.as_str()).filter(|_| expires > accounts.now).unwrap_or_default();
+            let state = if expires > accounts.now { state.as_str() } else { "" };
             Ok((SignInFlow::open(accounts, &cookie, state)?.value, holder))
         });
         let (flow, holder) = opened.await?;

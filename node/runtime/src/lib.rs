@@ -19,6 +19,7 @@ mod real_disk;
 mod redb_file;
 mod simulated;
 mod timings;
+mod tls;
 mod watched;
 
 use std::sync::Arc;
@@ -35,6 +36,7 @@ pub use real_disk::RealDisk;
 pub use redb_file::{DetachOnDrop, RedbFile, call_engine};
 pub use simulated::{DiskImage, SimClock, SimDisk, SimEntropy, SimFault, Simulated, Unsynced};
 pub use timings::{Timing, Timings};
+pub use tls::tls_provider;
 pub use watched::{WatchedEntry, list_watched};
 
 /// Requests make many small allocations on several threads, which glibc serves more slowly. mimalloc also puts the

@@ -45,7 +45,7 @@ impl WebClient {
             .header(header::ACCEPT, "application/json")
             .header(header::USER_AGENT, "Mucura");
         if let Some(authorization) = authorization {
-            builder = builder.header(header::AUTHORIZATION, authorization);
+            builder = builder.header(header::AUTHORIZATION, authorization.as_bytes());
         }
         if form.is_some() {
             builder = builder

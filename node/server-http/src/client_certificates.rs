@@ -84,7 +84,6 @@ impl ClientCertVerifier for ProofOfKey {
 
 #[cfg(test)]
 mod tests {
-    use rustls::crypto::ring::default_provider;
     use rustls::pki_types::PrivateKeyDer;
     use rustls::sign::{CertifiedKey, SingleCertAndKey};
     use rustls::version::{TLS12, TLS13};
@@ -100,7 +99,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_client_must_have_the_key_of_its_certificate() {
-        let provider = Arc::new(default_provider());
+        let provider = Arc::new(mucura_runtime::tls_provider());
         let [(host, host_key), (ada, own_key), (_, other_key)] = [(); 3].map(|()| certificate_and_key());
         let server =
             ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();

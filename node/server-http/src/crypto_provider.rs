@@ -1,7 +1,7 @@
 //! The cryptography of the HTTPS endpoints.
 
 use rustls::CipherSuite;
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 
 /// Most clients ask for AES-256 first, which takes more processor time on both sides.
 const PREFERRED: [CipherSuite; 3] = [
@@ -12,7 +12,7 @@ const PREFERRED: [CipherSuite; 3] = [
 
 /// The ring provider of rustls, with the cheapest cipher suites first.
 pub fn crypto_provider() -> CryptoProvider {
-    let mut provider = ring::default_provider();
+    let mut provider = mucura_runtime::tls_provider();
     provider.cipher_suites.sort_by_key(|suite| !PREFERRED.contains(&suite.suite()));
     provider
 }
@@ -21,6 +21,7 @@ pub fn crypto_provider() -> CryptoProvider {
 mod tests {
     use std::sync::Arc;
 
+    use rustls::crypto::ring;
     use rustls::version::{TLS12, TLS13};
     use rustls::{ClientConfig, RootCertStore, ServerConfig, SupportedCipherSuite, SupportedProtocolVersion};
     use tokio_rustls::{TlsAcceptor, TlsConnector};
@@ -43,7 +44,7 @@ mod tests {
         server.ignore_client_order = true;
         let mut roots = RootCertStore::empty();
         roots.add(made.cert.der().clone()).unwrap();
-        let provider = CryptoProvider { cipher_suites: offered.to_vec(), ..ring::default_provider() };
+        let provider = CryptoProvider { cipher_suites: offered.to_vec(), ..mucura_runtime::tls_provider() };
         let client = ClientConfig::builder_with_provider(provider.into())
             .with_protocol_versions(&[version])
             .unwrap()

@@ -17,7 +17,6 @@ use mucura_access::policy::Network;
 use mucura_dav::{Remote, RemoteResponse};
 use mucura_grid::Trust;
 use mucura_people::SharedTrust;
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::net::{TcpStream, lookup_host};
@@ -62,7 +61,7 @@ impl TransferClient {
         }
         let mut authorities = self.system_authorities.clone();
         authorities.add_parsable_certificates(trust.certificates().cloned());
-        let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        let config = ClientConfig::builder_with_provider(Arc::new(mucura_runtime::tls_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(authorities)
             .with_no_client_auth();
@@ -121,7 +120,7 @@ async fn exchange(
     url: &Uri,
 ) -> anyhow::Result<RemoteResponse> {
     let authority = url.authority().map_or("", |authority| authority.as_str());
-    request.headers_mut().insert(header::HOST, HeaderValue::from_str(authority)?);
+    request.headers_mut().insert(header::HOST, HeaderValue::from_bytes(authority.as_bytes())?);
     *request.uri_mut() = url.path_and_query().cloned().map_or_else(Uri::default, Uri::from);
     if request.headers().contains_key(header::EXPECT) {
         request = held_back(request);

@@ -32,7 +32,7 @@ pub(crate) fn tls_config(ca_files: &[PathBuf]) -> anyhow::Result<ClientConfig> {
             roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
         ensure!(added > 0, "{} contains no certificate in PEM format", path.display());
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(mucura_runtime::tls_provider());
     let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }

@@ -69,7 +69,7 @@ impl SelfServiceClient {
         {
             return Err(ClientError::NoCertificate);
         }
-        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        let tls = ClientConfig::builder_with_provider(Arc::new(mucura_runtime::tls_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|error| ClientError::NoTls { url: url.to_owned(), reason: error.to_string() })?
             .with_root_certificates(roots)
@@ -123,8 +123,10 @@ impl SelfServiceClient {
         let url = self.url.clone();
         let mut headers =
             HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static(content_type))]);
-        let bearer =
-            self.bearer.as_ref().and_then(|bearer| HeaderValue::from_str(&format!("Bearer {bearer}")).ok());
+        let bearer = self
+            .bearer
+            .as_ref()
+            .and_then(|bearer| HeaderValue::from_bytes(format!("Bearer {bearer}").as_bytes()).ok());
         headers.extend(bearer.map(|bearer| (header::AUTHORIZATION, bearer)));
         let target = path.parse().map_err(|_| ClientError::BadConsoleUrl { url: url.clone() })?;
         let exchange = async {

@@ -70,7 +70,7 @@ impl GridClient {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         roots.add_parsable_certificates(CertificateDer::pem_slice_iter(authorities.as_bytes()).flatten());
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(mucura_runtime::tls_provider());
         let chain: Vec<_> = CertificateDer::pem_slice_iter(proxy.as_bytes()).flatten().collect();
         let key = PrivateKeyDer::from_pem_slice(proxy.as_bytes()).ok().filter(|_| !chain.is_empty());
         let key = key

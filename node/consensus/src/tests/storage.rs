@@ -191,7 +191,8 @@ async fn a_joint_configuration_whose_leader_fails_is_finished_by_another() {
     // Adding two voters at once needs a joint configuration.
     let voters = [4, 5].map(|node| (node, openraft::BasicNode::new(format!("node-{node}:7"))));
     let raft = cluster.node(old).shared.running().unwrap().raft.clone();
-    let add = async move { raft.change_membership(openraft::ChangeMembers::AddVoters(voters.into()), false).await };
+    let add =
+        async move { raft.change_membership(openraft::ChangeMembers::AddVoters(voters.into()), false).await };
     tokio::select! {
         biased;
         () = async { while !is_changing(&cluster).await { sleep(Duration::from_micros(200)).await } } => {}

@@ -143,7 +143,7 @@ mod tests {
     fn read(headers: &[(&'static str, &str)]) -> Result<AclRequest, S3Error> {
         let mut map = HeaderMap::new();
         for (name, value) in headers {
-            map.append(HeaderName::from_static(name), HeaderValue::from_str(value).unwrap());
+            map.append(HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).unwrap());
         }
         AclRequest::from_headers(&map)
     }

@@ -159,7 +159,8 @@ mod tests {
     use super::*;
 
     fn parse(value: &str) -> Result<DavConditions, S3Error> {
-        let request = http::Request::builder().uri("/bucket/key").header("if", value).body(()).unwrap();
+        let request =
+            http::Request::builder().uri("/bucket/key").header("if", value.as_bytes()).body(()).unwrap();
         DavConditions::of(&RequestHead::from(&request))
     }
 

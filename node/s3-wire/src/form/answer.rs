@@ -48,7 +48,7 @@ impl Success {
 fn is_web_url(text: &str) -> bool {
     let scheme = |uri: &Uri| uri.scheme_str().is_some_and(|scheme| matches!(scheme, "http" | "https"));
     text.parse::<Uri>().is_ok_and(|uri| scheme(&uri) && uri.host().is_some_and(|host| !host.is_empty()))
-        && HeaderValue::from_str(text).is_ok()
+        && HeaderValue::from_bytes(text.as_bytes()).is_ok()
 }
 
 /// The URL of an object in the bucket at `bucket_url`, for the response. Like S3, it escapes slashes in the
@@ -112,6 +112,7 @@ mod tests {
                 redirect("http://h:1/b?c#d"),
             ),
             (&[("redirect", "http://h/\r\nx: y"), ("success_action_status", "201")], Success::Created),
+            (&[("redirect", "https://h/reçu")], redirect("https://h/reçu")),
             (&[("redirect", "/here")], Success::NoContent),
             (&[("redirect", "javascript:alert(1)")], Success::NoContent),
             (&[("redirect", "ftp://h/")], Success::NoContent),

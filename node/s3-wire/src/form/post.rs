@@ -85,7 +85,7 @@ impl PostObject {
         let mut headers = headers_of(form)?;
         if let Some(document) = form.filled("tagging") {
             let tags = TagSet::parse(document.as_bytes(), Tagged::Object)?.to_header();
-            let value = HeaderValue::from_str(&tags).map_err(|_| ErrorCode::InternalError)?;
+            let value = HeaderValue::from_bytes(tags.as_bytes()).map_err(|_| ErrorCode::InternalError)?;
             headers.insert("x-amz-tagging", value);
         }
         let head = RequestHead { method: &Method::PUT, uri: &Uri::default(), headers: &headers };

@@ -160,7 +160,8 @@ fn overrides(target: &Target<'_>) -> Result<Vec<(HeaderName, HeaderValue)>, S3Er
         if value.contains(char::is_control) {
             return Err(fault());
         }
-        let value = HeaderValue::from_str(&to_header_text(name.as_str(), value)).map_err(|_| fault())?;
+        let value =
+            HeaderValue::from_bytes(to_header_text(name.as_str(), value).as_bytes()).map_err(|_| fault())?;
         found.push((name, value));
     }
     Ok(found)

@@ -169,7 +169,7 @@ fn unsigned_amz_headers_are_refused_by_name() {
 fn faults_of_the_header_have_their_codes() {
     let with = |value: &str| {
         let mut request = get_example();
-        request.headers_mut().insert("authorization", HeaderValue::from_str(value).unwrap());
+        request.headers_mut().insert("authorization", HeaderValue::from_bytes(value.as_bytes()).unwrap());
         refusal(&request, NOW_MS)
     };
     let right = "Credential=AKID/20130524/us-east-1/s3/aws4_request,SignedHeaders=host,Signature=00";
@@ -286,7 +286,7 @@ proptest! {
         }
         let uri: Uri = text.parse().unwrap();
         let mut headers = HeaderMap::new();
-        headers.insert("x-amz-meta-a", HeaderValue::from_str(&meta).unwrap());
+        headers.insert("x-amz-meta-a", HeaderValue::from_bytes(meta.as_bytes()).unwrap());
         let mut credentials = credentials();
         credentials.session_token = Some("to/ken+=".into());
         let uri = if presigning {

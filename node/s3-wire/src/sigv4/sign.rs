@@ -67,10 +67,10 @@ pub fn sign(
     let scope = scope(target, &amz_date);
     add_host(uri, headers)?;
     headers.remove(AUTHORIZATION);
-    headers.insert("x-amz-date", HeaderValue::from_str(&amz_date)?);
-    headers.insert("x-amz-content-sha256", HeaderValue::from_str(&payload.to_header())?);
+    headers.insert("x-amz-date", HeaderValue::from_bytes(amz_date.as_bytes())?);
+    headers.insert("x-amz-content-sha256", HeaderValue::from_bytes(payload.to_header().as_bytes())?);
     if let Some(token) = &credentials.session_token {
-        headers.insert("x-amz-security-token", HeaderValue::from_str(token)?);
+        headers.insert("x-amz-security-token", HeaderValue::from_bytes(token.as_bytes())?);
     }
     let signed = signed_names(headers);
     let head = RequestHead { method, uri, headers };
@@ -83,7 +83,7 @@ pub fn sign(
         signed.join(";"),
         hex::encode(signature)
     );
-    headers.insert(AUTHORIZATION, HeaderValue::from_str(&value)?);
+    headers.insert(AUTHORIZATION, HeaderValue::from_bytes(value.as_bytes())?);
     Ok(ChunkSigner::new(&credentials.access_key, key, amz_date, &scope, signature))
 }
 
@@ -174,7 +174,7 @@ fn scope(target: Expected<'_>, amz_date: &str) -> Scope {
 fn add_host(uri: &Uri, headers: &mut HeaderMap) -> Result<(), SignError> {
     if !headers.contains_key(HOST) {
         let host = uri.authority().ok_or(SignError::NoHost)?.as_str();
-        headers.insert(HOST, HeaderValue::from_str(host)?);
+        headers.insert(HOST, HeaderValue::from_bytes(host.as_bytes())?);
     }
     Ok(())
 }

@@ -46,12 +46,12 @@ impl AppliedSse<'_> {
                 let method = (name(METHOD), text(method.as_str()));
                 // The id may come from the bucket's configuration document and have characters that no header
                 // can hold. The header is left out then.
-                let key_id = HeaderValue::from_str(key_id).ok().map(|id| (name(KMS_KEY), id));
+                let key_id = HeaderValue::from_bytes(key_id.as_bytes()).ok().map(|id| (name(KMS_KEY), id));
                 let bucket_key = bucket_key.then(|| (name(BUCKET_KEY), text("true")));
                 [Some(method), key_id, bucket_key].into_iter().flatten().collect()
             }
             Self::SseC { key_md5 } => {
-                let md5 = HeaderValue::from_str(&STANDARD.encode(key_md5)).ok();
+                let md5 = HeaderValue::from_bytes(STANDARD.encode(key_md5).as_bytes()).ok();
                 let algorithm = (name(CUSTOMER_ALGORITHM), text("AES256"));
                 [Some(algorithm), md5.map(|md5| (name(CUSTOMER_KEY_MD5), md5))]
                     .into_iter()

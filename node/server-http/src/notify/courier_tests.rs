@@ -51,7 +51,7 @@ async fn call_by_tls(
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("https://localhost:{}/", listener.local_addr().unwrap().port());
     let key = presented.signing_key.serialize_der().try_into().unwrap();
-    let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(mucura_runtime::tls_provider()))
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()

@@ -69,7 +69,7 @@ fn question(request: ExplainAccess, principal: Option<Principal>) -> Result<Acce
     let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
     let mut headers = HeaderMap::new();
     for (name, value) in request.headers.iter().flatten() {
-        let pair = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_str(value));
+        let pair = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_bytes(value.as_bytes()));
         let (Ok(name), Ok(value)) = pair else {
             return Err(AdminError::invalid(format!(
                 "the name or the value of the header {name:?} is invalid"

@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn a_chain_is_read_whole_however_it_was_put_together() {
         let Papers { certificate: leaf, ca, key } = Papers::issue();
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = mucura_runtime::tls_provider();
         let read = |text: String| {
             let key = signing_key(format!("\u{feff}{key}").as_bytes(), &provider).unwrap();
             leaf_first(chain(text.as_bytes()).unwrap(), key).unwrap().cert

@@ -6,11 +6,11 @@ use anyhow::Context as _;
 use mucura_mesh::NodeIdentity;
 use mucura_server_http::Tls;
 use ring::digest::{SHA256, digest};
+use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::NoServerSessionStorage;
 use rustls::version::TLS13;
-use rustls::{ServerConfig, crypto};
 
 /// The certificate stays in use until the node ends, even if the mesh gets a newer one meanwhile. `mucuractl` does not
 /// look at its dates.
@@ -28,7 +28,7 @@ impl NodeCertificate {
         let key =
             PrivateKeyDer::from_pem_slice(identity.key_pem.as_bytes()).context("read the node's key")?;
         let fingerprint = hex::encode(digest(&SHA256, &own));
-        let mut config = ServerConfig::builder_with_provider(Arc::new(crypto::ring::default_provider()))
+        let mut config = ServerConfig::builder_with_provider(Arc::new(mucura_runtime::tls_provider()))
             .with_protocol_versions(&[&TLS13])?
             .with_no_client_auth()
             .with_single_cert(vec![own, authority], key)

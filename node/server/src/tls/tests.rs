@@ -47,7 +47,7 @@ fn client(trusted: &[&Papers], versions: &[&'static SupportedProtocolVersion]) -
     for papers in trusted {
         roots.add(CertificateDer::from_pem_slice(papers.ca.as_bytes()).unwrap()).unwrap();
     }
-    ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    ClientConfig::builder_with_provider(Arc::new(mucura_runtime::tls_provider()))
         .with_protocol_versions(versions)
         .unwrap()
         .with_root_certificates(roots)

@@ -156,7 +156,7 @@ async fn a_crash_at_the_end_of_any_step_changes_no_result() {
     let mut perform = async |request: Value, crashing_step: usize| {
         let mut has_crashed = false;
         let answer_steps = async {
-            for number in 0.. {
+            for number in 0..=usize::MAX {
                 let step = steps.recv().await.unwrap();
                 match number == crashing_step {
                     true => has_crashed = true,

@@ -30,7 +30,7 @@ impl Log for FakeLog {
     }
 
     fn catch_up(&self) -> BoxFuture<'_, Result<(), StoreError>> {
-        let lags = self.lags.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |lags| lags.checked_sub(1));
+        let lags = self.lags.try_update(Ordering::Relaxed, Ordering::Relaxed, |lags| lags.checked_sub(1));
         if lags.is_ok() {
             return async { Err(StoreError::unavailable("no leader")) }.boxed();
         }

@@ -81,7 +81,7 @@ export async function listPage(
 }
 
 export async function* listPages(folder: Place, mode: ListMode, signal?: AbortSignal): AsyncGenerator<FolderPage> {
-  for (let marker: string | null = ""; marker !== null; ) {
+  for (let marker: string | null = ""; marker !== null;) {
     const page = await listPage(folder, mode, { marker, signal });
     yield page;
     marker = page.next;

@@ -17,7 +17,7 @@ export function Breadcrumbs({ folder }: { folder: Place }): ReactNode {
   // Above a share, the list has only what is shared, and the owner's folders mean nothing to the person.
   const below = !top && shared.find(({ place }) => contains(folder, place))?.share;
   const above: Place[] = [];
-  for (let { key } = folder; !below && key !== (top?.place.key ?? ""); ) {
+  for (let { key } = folder; !below && key !== (top?.place.key ?? "");) {
     key = parentOf(key);
     above.unshift({ ...folder, key });
   }

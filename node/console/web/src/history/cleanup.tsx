@@ -25,7 +25,7 @@ function dayOptions(...counts: number[]): Array<[string, string]> {
 async function oldVersions(bucket: string, beforeMs: number, signal: AbortSignal): Promise<Version[]> {
   const found: Version[] = [];
   let newer: Version | undefined;
-  for (let isComplete = false; !isComplete && found.length < ENTRIES_MAX; ) {
+  for (let isComplete = false; !isComplete && found.length < ENTRIES_MAX;) {
     const page = await listVersions({ bucket, key: "" }, newer, signal);
     for (const version of page.versions) {
       if (!version.isLatest && !version.isDeleteMarker && newer && Date.parse(newer.modified) < beforeMs)

@@ -125,7 +125,7 @@ export async function storedParts(
 ): Promise<Map<number, StoredPart> | undefined> {
   const parts = new Map<number, StoredPart>();
   try {
-    for (let marker = "0"; marker !== ""; ) {
+    for (let marker = "0"; marker !== "";) {
       const page = await s3Xml("GET", place, { query: { uploadId, "part-number-marker": marker }, signal });
       for (const part of children(page, "Part")) {
         parts.set(Number(field(part, "PartNumber")), { etag: field(part, "ETag"), size: Number(field(part, "Size")) });

@@ -115,10 +115,9 @@ impl CorsHeaders {
     }
 }
 
-/// Sets a header unless its value is empty or invalid. An origin with characters beyond ASCII, which no
-/// browser sends, is invalid: without the header, the browser keeps the response from the page.
+/// Sets a header unless its value is empty or invalid.
 fn insert(headers: &mut HeaderMap, name: HeaderName, value: &str) {
-    if let Ok(value) = HeaderValue::from_str(value)
+    if let Ok(value) = HeaderValue::from_bytes(value.as_bytes())
         && !value.is_empty()
     {
         headers.insert(name, value);

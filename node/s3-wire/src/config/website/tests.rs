@@ -181,7 +181,7 @@ proptest! {
     ) {
         for answer in [site.answer(&request(&key)), site.answer_error(&request(&key), status)] {
             if let WebsiteAnswer::Redirect { location, .. } = answer {
-                prop_assert!(http::HeaderValue::from_str(&location).is_ok());
+                prop_assert!(http::HeaderValue::try_from(&location).is_ok());
             }
         }
         prop_assert_eq!(WebsiteConfiguration::parse(site.to_xml().as_bytes()), Ok(site));
