@@ -8,7 +8,6 @@ import { Folder } from "./files/Folder";
 import { parsePath } from "./files/paths";
 import { OperationNotices } from "./files/planned";
 import { Spaces } from "./files/Spaces";
-import { Storage } from "./history/Storage";
 import { Navigation } from "./Navigation";
 import { languageChanges } from "./preferences";
 import { isRoot, session, signIn } from "./session";
@@ -28,6 +27,7 @@ const Connect = lazy(async () => ({ default: (await import("./lazyViews")).Conne
 const GivenShares = lazy(async () => ({ default: (await import("./lazyViews")).GivenShares }));
 const Keys = lazy(async () => ({ default: (await import("./lazyViews")).Keys }));
 const ReceivedShares = lazy(async () => ({ default: (await import("./lazyViews")).ReceivedShares }));
+const Storage = lazy(async () => ({ default: (await import("./lazyViews")).Storage }));
 const Trash = lazy(async () => ({ default: (await import("./lazyViews")).Trash }));
 const Operate = lazy(() => import("./operate/Operate"));
 

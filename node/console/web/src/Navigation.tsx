@@ -6,7 +6,7 @@ import { useAdmin, useOwn } from "./api/queries";
 import { spaceName } from "./files/names";
 import { folderUrl, parsePath } from "./files/paths";
 import { useSpaces } from "./files/Spaces";
-import { Fill } from "./history/Storage";
+import { Fill } from "./history/Fill";
 import { setLanguage, setTheme } from "./preferences";
 import { isRoot, may, session } from "./session";
 import { LANGUAGES, language, t } from "./text/language";

@@ -4,5 +4,6 @@ export { Account } from "./account/Account";
 export { Connect } from "./account/Connect";
 export { Keys } from "./account/Keys";
 export { Activity } from "./history/Activity";
+export { Storage } from "./history/Storage";
 export { Trash } from "./history/Trash";
 export { GivenShares, ReceivedShares } from "./sharing/Shares";

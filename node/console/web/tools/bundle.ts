@@ -2,7 +2,7 @@
 // licences of the libraries in them. `build.rs` embeds that directory.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 import { type BuildOptions, build, type Metafile, type Plugin } from "esbuild";
 
@@ -32,6 +32,15 @@ const runbooks: Plugin = {
     onResolve({ filter: /^runbooks$/ }, ({ path }) => ({ path, namespace: "manual" }));
     onLoad({ filter: /./, namespace: "manual" }, () => ({ contents, loader: "json" }));
   },
+};
+
+/** React Aria has its labels in over 30 languages. This replaces those that the console does not speak with English. */
+const consoleLanguagesOnly: Plugin = {
+  name: "languages",
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /\/intl\/.*[a-z]{2}-[A-Z]{2}\.mjs$/ }, ({ path, resolveDir }) =>
+      /^(en|fr|zh)-/.test(basename(path)) ? null : { path: resolve(resolveDir, dirname(path), "en-US.mjs") },
+    ),
 };
 
 function licences(metafiles: Metafile[]): string {
@@ -66,7 +75,7 @@ const application = await build({
     "viewer-styles": "src/styles/viewer.css",
   },
   splitting: true,
-  plugins: [runbooks],
+  plugins: [runbooks, consoleLanguagesOnly],
   loader: { ".woff2": "file" },
   external: [...NODE_ONLY, "fs", "gl", "zlib"],
   define: {

@@ -16,12 +16,12 @@ import { session } from "../session";
 import { size } from "../text/format";
 import { t } from "../text/language";
 import { ActionButton } from "../ui/actions";
-import { Bar } from "../ui/Charts";
 import { Icon } from "../ui/Icon";
 import { Card, Page, useParameter, withParameters } from "../ui/Page";
 import { Incomplete, Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
 import { deleteOldVersions, describeThinning, discardUploads, readThinning, setThinning } from "./cleanup";
+import { Fill } from "./Fill";
 
 const LARGEST_SHOWN = 10;
 
@@ -49,31 +49,6 @@ export function Storage(): ReactNode {
         }
       </Loaded>
     </Page>
-  );
-}
-
-/** How much of a quota is used. */
-export function Fill({ quota: { usage, limits, nearly_full } }: { quota: QuotaStatus }): ReactNode {
-  const { bytes, objects } = usage.total;
-  return (
-    <>
-      <div>
-        {limits.bytes
-          ? t("{used} of {limit} used", { used: size(bytes), limit: size(limits.bytes) })
-          : t("{used} used", { used: size(bytes) })}
-      </div>
-      {limits.bytes ? (
-        <Bar label={t("Used space")} value={bytes} max={limits.bytes} tone={nearly_full ? "warn" : undefined} />
-      ) : null}
-      {limits.objects ? (
-        <small>
-          {t("{done, number} of {total, plural, one {# file} other {# files}}", {
-            done: objects,
-            total: limits.objects,
-          })}
-        </small>
-      ) : null}
-    </>
   );
 }
 
