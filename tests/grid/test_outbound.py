@@ -1,6 +1,7 @@
 """Nodes and mucuractl behind a forward proxy, with servers whose CA is private."""
 
 import os
+import socket
 import subprocess
 
 import pytest
@@ -68,6 +69,15 @@ def test_a_provider_is_reached(inside, proxy, pki, listens_on, named, asks_proxy
         inside.ctl.run("issuer", "set", "iam", "--url", issuer.url, "--client-id", "mucura")
         inside.ctl.run("issuer", "remove", "iam", "--yes")
         assert (issuer.port in proxy.tunnels) == asks_proxy
+
+
+@pytest.mark.parametrize(("address", "other"), [("127.0.0.1", "127.0.0.2"), ("127.0.0.2", "127.0.0.1")])
+def test_no_other_server_can_answer_at_a_providers_port(address, other):
+    with TokenIssuer(address) as issuer:
+        with pytest.raises(OSError, match="in use"):
+            socket.create_server((other, issuer.port)).close()
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection((other, issuer.port)).close()
 
 
 def test_mucuractl_reads_the_variables_as_curl_does(site, proxy, pki, folder):

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import socket
 import ssl
 import threading
 import time
@@ -49,6 +50,23 @@ class _Handler(BaseHTTPRequestHandler):
         pass
 
 
+def _listen_exclusively(address):
+    """Returns a server, and a socket that keeps its port closed on the other loopback address that tests use.
+
+    The kernel chooses a port for each address by itself, so a server of another test could get the same one there.
+    """
+    other = "127.0.0.2" if address == "127.0.0.1" else "127.0.0.1"
+    for _ in range(100):
+        server, reservation = ThreadingHTTPServer((address, 0), _Handler), socket.socket()
+        try:
+            reservation.bind((other, server.server_port))
+            return server, reservation
+        except OSError:
+            server.server_close()
+            reservation.close()
+    raise RuntimeError("no port is free on both addresses")
+
+
 class _Server:
     def __init__(self, address="127.0.0.1", certificate=None):
         self.connections = 0
@@ -56,7 +74,7 @@ class _Server:
         if certificate:
             self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             self._context.load_cert_chain(certificate)
-        self._server = ThreadingHTTPServer((address, 0), _Handler)
+        self._server, self._reservation = _listen_exclusively(address)
         self._server.owner, self._server.finish_request = self, self._welcome
         self.port = self._server.server_port
         self.url = f"{'https' if certificate else 'http'}://{address}:{self.port}"
@@ -79,6 +97,7 @@ class _Server:
         announce_stopped_service(self.url)
         self._server.shutdown()
         self._server.server_close()
+        self._reservation.close()
 
 
 def _base64(data):
