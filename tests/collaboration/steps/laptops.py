@@ -173,11 +173,13 @@ def show_on_laptop(world, laptop):
     _change_computer(world, laptop, show=hidden, end_recovery=not laptop.unsent)
 
 
-@step(
-    3,
-    bucket=lambda draw: draw.one_of(it for it in draw.world.buckets if it.name.startswith("group-")),
-    decision=("allow", "keep"),
-)
+def _laptop_in_group(draw):
+    draw.bucket = draw.one_of(it for it in draw.world.buckets if it.name.startswith("group-"))
+    return draw.one_of(it for it in draw.world.laptops.values() if f"Shared/{draw.bucket}/" in it.mounts())
+
+
+# Few laptops have the group's folder, so the step needs a high weight to occur in every long run.
+@step(20, laptop=_laptop_in_group, decision=("allow", "keep"))
 def delete_many_on_laptop(world, laptop, bucket, decision):
     """Deletes most of a group's files, which the site holds back until the user has decided."""
     site, prefix = laptop.site, f"{bucket}/many{world.step}/"

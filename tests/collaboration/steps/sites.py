@@ -115,7 +115,7 @@ def _paused_site(draw):
     return draw.one_of(it for it in draw.bucket.sites if it in draw.bucket.paused_at)
 
 
-@step(5, is_thorough=True, site=_paused_site)
+@step(15, is_thorough=True, site=_paused_site)
 def release(world, site, bucket):
     require(site in bucket.paused_at, "the bucket is not paused")
     site.ctl("bucket", "release", bucket)
