@@ -27,6 +27,8 @@ pub(crate) struct ShardFile {
     layout: FileLayout,
     header: ShardHeader,
     header_hash: [u8; HASH_BYTES],
+    /// More than the final length of the file if the chunk was shortened.
+    preallocated_len: u64,
     written: u64,
     group: blake3::Hasher,
     table: Vec<[u8; HASH_BYTES]>,
@@ -42,12 +44,24 @@ pub(crate) enum WriteFault {
 impl ShardFile {
     /// Writes the encoded header to a new, empty file.
     pub(crate) fn begin(file: Arc<dyn File>, header: &ShardHeader, encoded: &[u8]) -> io::Result<Self> {
+        let layout = FileLayout { header_len: encoded.len(), shard_len: header.layout.shard_len() };
+        // A direct write gets its blocks at once, so concurrent shards would be interleaved on the disk.
+        let is_preallocated = layout.shard_len >= UNCACHED_BYTES_MIN && file.preallocate(layout.file_len());
+        let preallocated_len = if is_preallocated { layout.file_len() } else { 0 };
         file.write_at(encoded, 0)?;
         let header_hash = hash_of(encoded);
-        let layout = FileLayout { header_len: encoded.len(), shard_len: header.layout.shard_len() };
         let table = Vec::with_capacity(layout.groups());
         let header = header.clone();
-        Ok(Self { file, layout, header, header_hash, written: 0, group: blake3::Hasher::new(), table })
+        Ok(Self {
+            file,
+            layout,
+            header,
+            header_hash,
+            preallocated_len,
+            written: 0,
+            group: blake3::Hasher::new(),
+            table,
+        })
     }
 
     pub(crate) fn chunk_len(&self) -> u64 {
@@ -96,6 +110,9 @@ impl ShardFile {
         }
         let tail = self.layout.encode_tail(&self.header_hash, &self.table);
         self.file.write_at(&tail, self.layout.table_offset()).map_err(WriteFault::Disk)?;
+        if self.preallocated_len > self.layout.file_len() {
+            self.file.set_len(self.layout.file_len()).map_err(WriteFault::Disk)?;
+        }
         if is_planted(PlantedBug::ShardAckBeforeSync) {
             return Ok(());
         }

@@ -482,3 +482,33 @@ async fn golden_shard_file() {
     assert_eq!(without_cells, read_file(&RealDisk, &golden, 1 << 20).unwrap());
     assert_eq!(drive.header(shard).await.unwrap(), header);
 }
+
+#[tokio::test]
+async fn a_shard_has_its_blocks_from_the_start_and_frees_those_that_it_does_not_need() {
+    fn allocated_bytes(dir: &Path) -> u64 {
+        let entries = std::fs::read_dir(dir).unwrap().map(Result::unwrap);
+        let sizes = entries.map(|entry| match entry.metadata().unwrap() {
+            metadata if metadata.is_dir() => allocated_bytes(&entry.path()),
+            metadata => std::os::unix::fs::MetadataExt::blocks(&metadata) * 512,
+        });
+        sizes.sum()
+    }
+    let (dir, runtime, shard) = (tempfile::tempdir().unwrap(), Runtime::real(1), name(1, 0));
+    let identity = Drive::format(&runtime, dir.path(), SiteId(2), DriveId(1), 0).await.unwrap();
+    let options = DriveOptions {
+        pool: BufferPool::new(16 << 20),
+        reserve_bytes: Some(0),
+        abandoned: AbandonedWrites::default(),
+        inventory_entries_max: 2,
+    };
+    let drive = Drive::open(&runtime, dir.path(), identity.store, options).await.unwrap();
+    let allocated = || allocated_bytes(&dir.path().join("shards"));
+    let announced = header(shard, 16 << 20);
+    let mut write = drive.begin_write(announced.clone()).await.unwrap();
+    assert!(allocated() >= announced.layout.shard_len());
+    write.write(cells(shard, LEN)).await.unwrap();
+    write.shorten(LEN).await.unwrap();
+    write.finish().await.unwrap();
+    assert!(allocated() <= 2 << 20, "{} bytes", allocated());
+    drive.verify(shard).await.unwrap();
+}

@@ -183,6 +183,12 @@ pub trait File: Send + Sync {
     /// # Errors
     /// The operating system's.
     fn set_len(&self, len: u64) -> io::Result<()>;
+    /// Asks the file system for the blocks of the first `len` bytes in one extent, without changing the length. This is
+    /// only a hint: if it fails, later writes allocate their blocks or report the error. [`File::set_len`] frees the
+    /// blocks past the end. Returns whether the file may now have such blocks.
+    fn preallocate(&self, _len: u64) -> bool {
+        false
+    }
     /// Replaces a range within the file by zeros, and frees its blocks if the file system can. Durability needs
     /// [`File::sync`].
     ///

@@ -171,6 +171,11 @@ impl File for RealFile {
         self.0.set_len(len)
     }
 
+    fn preallocate(&self, len: u64) -> bool {
+        // A call that runs out of space can leave a part of the blocks allocated.
+        fallocate(&self.0, FallocateFlags::KEEP_SIZE, 0, len) != Err(Errno::OPNOTSUPP)
+    }
+
     fn punch_hole(&self, offset: u64, len: u64) -> io::Result<()> {
         match fallocate(&self.0, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, offset, len) {
             Err(Errno::OPNOTSUPP | Errno::NOSYS) => write_zeros(self, offset, len),
