@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use mucura_types::{BucketId, Order, PlantedBug, UserId, is_planted};
 
 use super::anchor::{Anchor, End, Opening, Suspension};
+use super::history::CurrentFile;
 use super::place::{Check, Place, Progress};
 use super::saves::Save;
 use super::{FORMAT_VERSION, departures, idle, keys};
@@ -148,6 +149,23 @@ impl<'a> ShareSet<'a> {
         let is_foreign =
             |it: &Tracked<'_>| it.place.covers(from) && it.place.covers(to) && !it.place.includes(version);
         self.suspend_if(Suspension::ForeignFile, is_foreign, stamps, rows)
+    }
+
+    /// As [`Self::check_source`] for an old version. The maker of a share did not see it, and may have deleted or moved
+    /// its file before, so only the shares that open it already stay in force.
+    pub(crate) fn check_old_source(
+        &mut self,
+        [from, to]: [&[u8]; 2],
+        version: (Order, &VersionRecord),
+        stamps: &mut Stamps,
+        rows: &Overlay<'_>,
+    ) -> Found<()> {
+        let current = CurrentFile::read(rows, self.bucket.id, from)?;
+        let is_new = |Tracked { place, .. }: &Tracked<'_>| {
+            place.covers(to)
+                && !(place.covers(from) && place.includes(version) && place.opening.opens(version, current))
+        };
+        self.suspend_if(Suspension::ForeignFile, is_new, stamps, rows)
     }
 
     /// Suspends the shares that are newer than `version`, because a loss brings back that version or the one below it.

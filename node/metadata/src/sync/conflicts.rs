@@ -179,7 +179,7 @@ pub(crate) fn settle(settle: &SettleConflict, cx: &mut Execution<'_>) -> Decided
         return Err(Rejection::PreconditionFailed.into());
     }
     let (mut new, body_of) = (rewrapped(&old, to, settle.wrapped_key.as_ref(), stamps)?, old.body_of(*order));
-    ShareSet::load(&bucket, rows)?.check_source([key, to], (*order, &old), stamps, rows)?;
+    ShareSet::load(&bucket, rows)?.check_old_source([key, to], (*order, &old), stamps, rows)?;
     source.detach((*order, &old), stamps, rows)?;
     source.reopened(rows)?.settle_null(rows)?;
     let renamed =

@@ -144,3 +144,54 @@ async fn a_conflict_adds_a_file_only_if_a_desktop_has_written_or_renamed_one_of_
     wait_for("the last loser has a name", async || copies().await.contains(&"saved".to_owned())).await;
     assert_eq!(copies().await, ["moved", "saved"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_conflict_copy_stays_closed_to_a_newer_share_of_its_old_folder_name() {
+    let ([lyon, beijing], alice, [here, _]) = two_sites("any").await;
+    let bob = User::invite(&lyon, "bob").await;
+    let folders = ["deleted", "moved", "team"];
+    for folder in folders {
+        alice.client.put(&format!("/user-alice/{folder}/first"), "first").await;
+    }
+    alice.share("user-alice", "team/", "bob", false).await;
+    alice.client.put("/user-alice/team/second", "second").await;
+    let there = beijing.client_like(&alice.client);
+    wait_for("beijing has the folders", async || {
+        there.s3("HEAD", "/user-alice/team/second").await.status == 200
+    })
+    .await;
+    tokio::join!(lyon.pause("conflicts"), lyon.pause("sites"), beijing.pause("sites"));
+    for folder in folders {
+        here.sync("PUT", &format!("/{folder}/b")).body("loser").await.expect(201);
+        there.put(&format!("/user-alice/{folder}/b"), "winner").await;
+    }
+    for site in [&lyon, &beijing] {
+        site.admin("ResumeWork", json!({ "name": "sites" })).await;
+    }
+    wait_for("lyon has the winners", async || {
+        alice.client.s3("GET", "/user-alice/team/b").await.text() == "winner"
+    })
+    .await;
+    alice.client.move_to("/user-alice/moved/", "/user-alice/elsewhere/").await.expect(201);
+    for name in ["first", "b"] {
+        alice.client.s3("DELETE", &format!("/user-alice/deleted/{name}")).await.expect(204);
+    }
+    for folder in ["deleted/", "moved/"] {
+        alice.client.put(&format!("/user-alice/{folder}new"), "for bob").await;
+        alice.share("user-alice", folder, "bob", false).await;
+    }
+
+    lyon.admin("ResumeWork", json!({ "name": "conflicts" })).await;
+
+    let mut statuses = Vec::new();
+    for folder in folders {
+        let copy =
+            async || here.names(&format!("/{folder}")).await.into_iter().find(|it| it.contains("(from"));
+        wait_for("the loser has a name", async || copy().await.is_some()).await;
+        let name = copy().await.unwrap().replace(' ', "%20").replace('(', "%28").replace(')', "%29");
+        statuses.push(bob.client.s3("GET", &format!("/user-alice/{folder}/{name}")).await.status);
+    }
+    assert_eq!(statuses, [403, 403, 200]);
+    let suspended = &alice.call("ListOwnShares", json!({})).await["suspended"];
+    assert_eq!([&suspended[0]["suspended"], &suspended[1]["suspended"]], ["foreign-file"; 2]);
+}
