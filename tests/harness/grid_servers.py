@@ -53,7 +53,7 @@ class _Handler(BaseHTTPRequestHandler):
 def _listen_exclusively(address):
     """Returns a server, and a socket that keeps its port closed on the other loopback address that tests use.
 
-    The kernel chooses a port for each address by itself, so a server of another test could get the same one there.
+    The kernel chooses ports for each address by itself, so another test could get the same port there.
     """
     other = "127.0.0.2" if address == "127.0.0.1" else "127.0.0.1"
     for _ in range(100):

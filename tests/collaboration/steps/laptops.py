@@ -228,8 +228,7 @@ def sync(world, laptop):
     new_folders = {
         f"{it.relative_to(laptop.folder)}/" for it in laptop.folder.glob("**")
     } - laptop.uploaded_folders
-    departures = (it for bucket in world.buckets_at(site) for _, it in bucket.departures)
-    collided = [it.old for it in departures if it.follow(it.old) in new_folders]
+    collided = [it for bucket in world.buckets_at(site) for it in bucket.renamed_onto(new_folders)]
     with ExitStack() as stack:
         for bucket in world.buckets_at(site):
             changes.append(stack.enter_context(changing_files(world, site, bucket, "sync")))
