@@ -26,6 +26,8 @@ struct Contact {
     last: Timestamp,
     last_transfer: Option<Timestamp>,
     run: Option<SyncRun>,
+    /// Times cannot show this, because a run can begin in the millisecond of the last transfer before it.
+    has_run_transferred: bool,
     /// The last run before `run` that has made a transfer. If that run found unfinished folders, it has the
     /// `known_through` of the run that left them.
     previous_run: Option<SyncRun>,
@@ -53,6 +55,13 @@ fn is_unfinished(unfinished: &[String], folder: &str) -> bool {
     unfinished.len() >= UNFINISHED_MAX || unfinished.iter().any(|other| other.starts_with(folder))
 }
 
+impl Contact {
+    fn note_transfer(&mut self, now: Timestamp) {
+        self.last_transfer = self.last_transfer.max(Some(now));
+        self.has_run_transferred = true;
+    }
+}
+
 impl State {
     fn touch(&mut self, access_key: &str, now: Timestamp) -> &mut Contact {
         if self.contacts.len() >= CONTACTS_MAX {
@@ -77,7 +86,9 @@ impl Contacts {
     pub fn note_request(&self, caller: &Arc<Principal>, now: Timestamp, is_transfer: bool) {
         let (Some(access_key), mut state) = (caller.parent_key(), self.lock()) else { return };
         let contact = state.touch(access_key, now);
-        contact.last_transfer = contact.last_transfer.max(is_transfer.then_some(now));
+        if is_transfer {
+            contact.note_transfer(now);
+        }
         if (is_transfer || contact.stored.is_none()) && !state.unstored.contains_key(access_key) {
             state.unstored.insert(access_key.to_owned(), caller.clone());
         }
@@ -87,11 +98,11 @@ impl Contacts {
     pub fn begin_run(&self, access_key: &str, now: Timestamp, stored_transfer: Option<Timestamp>) {
         let mut state = self.lock();
         let contact = state.touch(access_key, now);
-        if let Some(run) = contact.run.filter(|run| contact.last_transfer >= Some(run.begun)) {
+        if let Some(run) = contact.run.filter(|_| contact.has_run_transferred) {
             let interrupted = contact.previous_run.filter(|_| !contact.unfinished.is_empty());
             contact.previous_run = Some(SyncRun { begun: run.begun, ..interrupted.unwrap_or(run) });
         }
-        contact.unfinished = Vec::new();
+        (contact.unfinished, contact.has_run_transferred) = (Vec::new(), false);
         contact.run = Some(SyncRun { begun: now, known_through: contact.last_transfer.max(stored_transfer) });
     }
 
@@ -104,7 +115,8 @@ impl Contacts {
         else {
             return;
         };
-        if changed < previous.begun && !is_unfinished(unfinished, &folder) {
+        // Equal times leave the order open. Counting the folder as unfinished then only spares more files.
+        if changed <= previous.begun && !is_unfinished(unfinished, &folder) {
             unfinished.retain(|other| !folder.starts_with(other));
             unfinished.push(folder);
         }
@@ -160,6 +172,36 @@ impl Contacts {
         let mut state = self.lock();
         for (caller, _) in activity {
             state.unstored.extend(caller.parent_key().map(|key| (key.to_owned(), caller.clone())));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A folder changes between a complete run and one that lists it. A run without transfers follows, and then one that
+    /// lists the folder again.
+    #[test]
+    fn an_unfinished_folder_is_recognised_whichever_later_steps_share_a_millisecond() {
+        for ticks in 0..1_u64 << 6 {
+            let time = |step: u32| Timestamp(100 + u64::from((ticks % (1 << step)).count_ones()));
+            let contacts = Contacts::default();
+            let transfer = |now| contacts.lock().touch("key", now).note_transfer(now);
+            let list = |now| {
+                contacts.note_listing("key", "bucket/folder/".to_owned(), time(0));
+                transfer(now);
+            };
+            contacts.begin_run("key", Timestamp(1), None);
+            transfer(Timestamp(2));
+            contacts.begin_run("key", time(1), None);
+            list(time(2));
+            contacts.begin_run("key", time(3), None);
+            contacts.begin_run("key", time(4), None);
+            list(time(5));
+
+            let interrupted = contacts.interrupted_run("key", "bucket/folder/");
+            assert_eq!(interrupted.map(|run| run.known_through), Some(Some(Timestamp(2))), "{ticks:06b}");
         }
     }
 }
