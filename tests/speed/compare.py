@@ -66,9 +66,10 @@ class Mucura(Store):
 
     has_tls = True
 
-    def __init__(self, folder, certificates, program):
+    def __init__(self, folder, certificates, program, transport=None):
         super().__init__(folder, certificates)
         self._program, self._ports, self.described = program, PortBlock(), {}
+        self._environment = os.environ | ({"MUCURA_MESH_SHARD_TRANSPORT": transport} if transport else {})
 
     def start(self):
         options = [
@@ -80,7 +81,10 @@ class Mucura(Store):
         ]
         with (self.folder.parent / "demo.log").open("ab") as log:
             demo = subprocess.Popen(
-                [self._program, "demo", "--json", *options], stdout=subprocess.PIPE, stderr=log
+                [self._program, "demo", "--json", *options],
+                stdout=subprocess.PIPE,
+                stderr=log,
+                env=self._environment,
             )
         self.processes.append(demo)
         self.described = json.loads(first_line(demo, READY_S))
@@ -102,7 +106,7 @@ def measure(workload, peer, folder, options):
     """Returns the report of `mucuractl bench --against`, or None if that has failed and printed why."""
     certificates = Certificates(folder) if workload.tls else None
     with ExitStack() as stack:
-        site = stack.enter_context(Mucura(folder / "site", certificates, binary("mucura")))
+        site = stack.enter_context(Mucura(folder / "site", certificates, binary("mucura"), options.transport))
         other = stack.enter_context(peer(folder / "other", certificates))
         command = [binary("mucuractl"), "bench", *workload.arguments.split(), "--json", "--keep"]
         command += [f"--count={max(1, round(workload.count * options.scale))}", f"--rounds={options.rounds}"]
@@ -150,6 +154,9 @@ def parse_options():
     parser.add_argument("--build", type=Path, help="also compare with this other `mucura` program")
     parser.add_argument(
         "--workloads", nargs="+", choices=WORKLOADS, default=list(WORKLOADS), help="by default all"
+    )
+    parser.add_argument(
+        "--transport", choices=["quic", "tcp"], help="for the shards of Mucura; by default quic"
     )
     parser.add_argument("--rounds", type=int, default=5, help="measurements of each store; by default 5")
     parser.add_argument(

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_consensus::{Consensus, ConsensusConfig};
-use mucura_mesh::{JoinToken, Limits, Mesh, MeshConfig, SocketFactory, Strangers};
+use mucura_mesh::{BulkTransport, JoinToken, Limits, Mesh, MeshConfig, SocketFactory, Strangers};
 use mucura_runtime::Runtime;
 use mucura_sites::Sites;
 use mucura_store::{Store, StoreConfig};
@@ -36,6 +36,7 @@ use crate::transport::MeshTransport;
 pub struct MemberConfig {
     /// The UDP address of the mesh.
     pub listen: SocketAddr,
+    pub shard_transport: BulkTransport,
     /// Addresses of other nodes, by name, that differ from those that the site knows.
     pub moved: BTreeMap<String, String>,
     /// The UDP address for nodes of other sites; none: the node takes no part in the exchange with them.
@@ -86,7 +87,7 @@ impl Member {
         let stamp = runtime.blocking.run(move || files.check_format(&*disk)).await??;
         let key = papers.identity.certificate()?.key;
         let own = KnownNode { store: Some(papers.membership.store), key: Some(key), ..config.own };
-        let mesh = start_mesh(config.listen, None, &papers, runtime, sockets)?;
+        let mesh = start_mesh(config.listen, config.shard_transport, None, &papers, runtime, sockets)?;
         let strangers = Strangers { removed: papers.membership.removed.clone(), admitted: true };
         mesh.set_peers(unresolved(&papers.membership.nodes), strangers);
         let consensus = open_log(config.log, &papers.membership, &dir, runtime, &mesh).await?;
@@ -138,7 +139,14 @@ impl Member {
         mesh.serve_joins(doorkeeper.clone());
         let sites = match config.sites_listen {
             Some(listen) => {
-                let far = start_mesh(listen, Some(Limits::between_sites()), &papers, runtime, sockets)?;
+                let far = start_mesh(
+                    listen,
+                    BulkTransport::Quic,
+                    Some(Limits::between_sites()),
+                    &papers,
+                    runtime,
+                    sockets,
+                )?;
                 Some(Sites::start(
                     (papers.membership.site, papers.membership.node),
                     runtime,
@@ -289,6 +297,7 @@ impl Member {
 /// Starts the mesh of the site or, with limits for long lines, that between sites.
 fn start_mesh(
     listen: SocketAddr,
+    bulk_transport: BulkTransport,
     between_sites: Option<Limits>,
     papers: &Papers,
     runtime: &Runtime,
@@ -301,6 +310,7 @@ fn start_mesh(
         listen,
         identity: papers.identity.clone(),
         between_sites: between_sites.is_some(),
+        bulk_transport,
         build: env!("CARGO_PKG_VERSION").to_owned(),
         limits: between_sites.unwrap_or_default(),
     };

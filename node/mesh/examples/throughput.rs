@@ -1,6 +1,6 @@
 //! Measures the CPU time of bulk streams alone: two endpoints in one process, without drives, hashes or HTTP.
 //!
-//! `docs/PERFORMANCE.md` shows how to run it with the MTU of a real network.
+//! `docs/PERFORMANCE.md` shows how to run it with the MTU of a real network. With `--tcp`, the streams use TCP.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_mesh::{
-    BoxFuture, BulkRecv, BulkSend, CallError, Limits, Mesh, MeshConfig, PeerInfo, Refusal, Service,
-    SocketFactory, Strangers, identity,
+    BoxFuture, BulkRecv, BulkSend, BulkTransport, CallError, Limits, Mesh, MeshConfig, PeerInfo, Refusal,
+    Service, SocketFactory, Strangers, identity,
 };
 use mucura_runtime::Runtime;
 use mucura_types::{MIB, NodeId, SiteId, StoreId};
@@ -43,6 +43,10 @@ impl Service for Source {
     }
 }
 
+fn uses_tcp() -> bool {
+    std::env::args().any(|argument| argument == "--tcp")
+}
+
 fn start(node: NodeId, ca: &identity::SiteCa, runtime: &Runtime) -> Result<Mesh, Box<dyn Error>> {
     let config = MeshConfig {
         site: SITE,
@@ -51,6 +55,7 @@ fn start(node: NodeId, ca: &identity::SiteCa, runtime: &Runtime) -> Result<Mesh,
         listen: "127.0.0.1:0".parse()?,
         identity: identity::issue(ca, SITE, node, runtime.clock.now_ms(), Duration::from_secs(3600))?,
         between_sites: false,
+        bulk_transport: if uses_tcp() { BulkTransport::Tcp } else { BulkTransport::Quic },
         build: String::new(),
         limits: Limits::default(),
     };
@@ -88,6 +93,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     sender.serve(Arc::new(Source(vec![1; READ_BYTES].into())));
 
+    // TCP follows the control connection, which the first call opens.
+    let deadline = Instant::now() + Duration::from_secs(60);
+    main_thread.block_on(receiver.call(SENDER, 0, Bytes::new(), deadline)).ok();
+
     let mut costs = [Vec::new(), Vec::new()];
     for _ in 0..ROUNDS {
         let (before, mut readers) = (cpu_seconds(), JoinSet::new());
@@ -101,8 +110,12 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     let [both, receiving] =
         costs.map(|mut costs| *costs.select_nth_unstable_by(ROUNDS / 2, f64::total_cmp).1);
-    println!("Datagrams:      {} bytes", sender.peers().iter().find_map(|peer| peer.mtu).unwrap_or(0));
     println!("Both endpoints: {both:.2} s/GB");
+    if let Some(status) = receiver.peers().pop().and_then(|peer| peer.tcp) {
+        println!("TCP:            {status:?}");
+        return Ok(());
+    }
+    println!("Datagrams:      {} bytes", sender.peers().iter().find_map(|peer| peer.mtu).unwrap_or(0));
     println!("Receiving task: {receiving:.2} s/GB, which limits one socket to {:.0} Gbit/s", 8.0 / receiving);
     Ok(())
 }

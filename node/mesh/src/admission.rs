@@ -203,10 +203,9 @@ pub(crate) fn peer_certificate(shared: &Shared, connection: &Connection) -> Resu
     let chain = connection
         .peer_identity()
         .and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok())
-        .ok_or_else(|| refused("the peer sent no certificate"))?;
-    let cert = chain.first().ok_or_else(|| refused("the peer sent no certificate"))?;
-    let certificate = NodeCertificate::read(cert).map_err(|e| refused(&e.to_string()))?;
-    if let Some(authorities) = shared.authorities() {
+        .unwrap_or_default();
+    let certificate = read_certificate(&chain)?;
+    if let Some((authorities, cert)) = shared.authorities().zip(chain.first()) {
         let site = certificate.name.site;
         if !authorities.has(site) {
             return Err(Refused::WrongSite);
@@ -216,6 +215,12 @@ pub(crate) fn peer_certificate(shared: &Shared, connection: &Connection) -> Resu
         }
     }
     Ok(certificate)
+}
+
+pub(crate) fn read_certificate(chain: &[CertificateDer<'_>]) -> Result<NodeCertificate, Refused> {
+    let refused = |reason: String| Refused::Certificate { reason };
+    let cert = chain.first().ok_or_else(|| refused("the peer sent no certificate".to_owned()))?;
+    NodeCertificate::read(cert).map_err(|e| refused(e.to_string()))
 }
 
 fn protocol(connection: &Connection) -> Option<Vec<u8>> {

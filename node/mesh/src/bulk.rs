@@ -1,31 +1,29 @@
 //! Bulk streams: bytes in volume between two nodes, with flow control and
 //! deadlines.
 
-use std::collections::VecDeque;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use mucura_runtime::BoxFuture;
 use mucura_types::NodeId;
-use quinn::{RecvStream, SendStream, VarInt};
+use quinn::VarInt;
 use tokio::sync::OwnedSemaphorePermit;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use crate::call::find_peer;
 use crate::codes::{self, connect_error};
-use crate::dial;
 use crate::error::CallError;
-use crate::frame::{CallHeader, header, message, read_error, remaining_ms, with_deadline, write_error};
+use crate::frame::{CallHeader, header, message, remaining_ms, with_deadline};
 use crate::hello::Kind;
 use crate::shared::Shared;
+use crate::stream::{Input, Output};
 use crate::trace::current_trace;
+use crate::{dial, tcp};
 
 /// The longest header that opens a bulk stream, in bytes.
 pub(crate) const BULK_HEADER_BYTES_MAX: usize = 64 << 10;
-/// How many pieces are taken from quinn in one call.
-const PIECES: usize = 128;
 
 pub(crate) async fn open(
     shared: &Arc<Shared>,
@@ -40,11 +38,17 @@ pub(crate) async fn open(
     };
     let peer = find_peer(shared, to)?;
     let permit = peer.bulk_streams.clone().try_acquire_owned().map_err(|_| CallError::Busy)?;
-    let connection = dial::connection(shared, &peer, Kind::Bulk, peer.next_lane(), deadline).await?;
-    let opened =
-        with_deadline(deadline, async { connection.open_bi().await.map_err(|e| connect_error(&e)) }).await?;
+    let (send, recv) = match timeout_at(deadline, tcp::open(shared, to)).await {
+        Ok(Some((send, recv))) => (Output::Tcp(send), Input::Tcp(recv)),
+        _ => {
+            let connection = dial::connection(shared, &peer, Kind::Bulk, peer.next_lane(), deadline).await?;
+            let opening = async { connection.open_bi().await.map_err(|e| connect_error(&e)) };
+            let (send, recv) = with_deadline(deadline, opening).await?;
+            (Output::Quic(send), Input::quic(recv))
+        }
+    };
     let time = StreamLimits { deadline, stall: shared.limits.stall_timeout };
-    let (mut send, recv) = stream_halves(opened.0, opened.1, time, permit);
+    let (mut send, recv) = stream_halves(send, recv, time, permit);
     let fields = CallHeader { method, deadline_ms: remaining_ms(deadline), trace: current_trace(), len };
     send.send_all(&mut [header(&fields), head]).await?;
     Ok((send, recv))
@@ -53,14 +57,14 @@ pub(crate) async fn open(
 /// Wraps the two halves of a stream. They share one permit, which is released
 /// when both are dropped.
 pub(crate) fn stream_halves(
-    send: SendStream,
-    recv: RecvStream,
+    send: Output,
+    recv: Input,
     time: StreamLimits,
     permit: OwnedSemaphorePermit,
 ) -> (BulkSend, BulkRecv) {
     let permit = Arc::new(permit);
     let send = BulkSend { stream: send, time, ended: false, _permit: permit.clone() };
-    (send, BulkRecv { stream: recv, time, pieces: VecDeque::new(), ended: false, _permit: permit })
+    (send, BulkRecv { stream: recv, time, ended: false, _permit: permit })
 }
 
 /// The deadline of a stream, and how long it may make no progress.
@@ -81,8 +85,8 @@ impl StreamLimits {
 /// [`CallError::PeerClosed`] and never takes the part that it has for the
 /// whole.
 pub struct BulkSend {
-    stream: SendStream,
-    time: StreamLimits,
+    stream: Output,
+    pub(crate) time: StreamLimits,
     ended: bool,
     _permit: Arc<OwnedSemaphorePermit>,
 }
@@ -90,15 +94,14 @@ pub struct BulkSend {
 /// The receiving half of a bulk stream. Dropping it before the end tells the
 /// peer to stop sending.
 pub struct BulkRecv {
-    stream: RecvStream,
-    time: StreamLimits,
-    pieces: VecDeque<Bytes>,
+    stream: Input,
+    pub(crate) time: StreamLimits,
     ended: bool,
     _permit: Arc<OwnedSemaphorePermit>,
 }
 
 impl BulkSend {
-    /// Sends bytes without copying them, and waits while the peer's
+    /// Sends bytes, and waits while the peer's
     /// flow-control window is full. When this returns, the bytes may still be
     /// on their way.
     ///
@@ -123,8 +126,7 @@ impl BulkSend {
 
     /// Sends these bytes before those of other streams of the connection.
     pub fn hurry(&mut self) {
-        // This fails only if the stream has ended.
-        self.stream.set_priority(1).ok();
+        self.stream.hurry();
     }
 
     /// Marks the end of the stream. Only an answer of the peer tells whether it
@@ -134,7 +136,7 @@ impl BulkSend {
     /// [`CallError::PeerClosed`] if the peer ended the stream before.
     pub fn finish(&mut self) -> Result<(), CallError> {
         self.ended = true;
-        self.stream.finish().map_err(|_| CallError::PeerClosed)
+        self.stream.finish()
     }
 
     /// Aborts the stream. The peer gets [`CallError::PeerClosed`].
@@ -144,8 +146,7 @@ impl BulkSend {
 
     pub(crate) fn abort(&mut self, code: VarInt) {
         self.ended = true;
-        // This fails only if the stream has ended.
-        self.stream.reset(code).ok();
+        self.stream.reset(code);
     }
 
     pub(crate) fn send_all<'a>(
@@ -158,8 +159,7 @@ impl BulkSend {
             for piece in pieces {
                 while !piece.is_empty() {
                     let part = piece.split_to(piece.len().min(SEND_STEP));
-                    let write = async { self.stream.write_chunk(part).await.map_err(write_error) };
-                    self.time.bound(write).await?;
+                    self.time.bound(self.stream.send(part)).await?;
                 }
             }
             Ok(())
@@ -186,22 +186,7 @@ impl BulkRecv {
     /// # Errors
     /// As [`BulkSend::send`].
     pub async fn recv(&mut self) -> Result<Option<Bytes>, CallError> {
-        if self.pieces.is_empty() && !self.ended {
-            self.read_pieces().await?;
-        }
-        Ok(self.pieces.pop_front())
-    }
-
-    fn read_pieces(&mut self) -> BoxFuture<'_, Result<(), CallError>> {
-        Box::pin(async move {
-            let mut bufs = [const { Bytes::new() }; PIECES];
-            let read = async { self.stream.read_chunks(&mut bufs).await.map_err(read_error) };
-            match self.time.bound(read).await? {
-                None => self.ended = true,
-                Some(count) => self.pieces.extend(bufs.into_iter().take(count)),
-            }
-            Ok(())
-        })
+        Ok(self.has_more().await?.then(|| self.stream.take_piece()))
     }
 
     /// Waits until more bytes have come, and leaves them to be read. Returns `false` at the end of the
@@ -210,13 +195,17 @@ impl BulkRecv {
     /// # Errors
     /// As [`BulkSend::send`].
     pub async fn has_more(&mut self) -> Result<bool, CallError> {
-        match self.recv().await? {
-            Some(piece) => {
-                self.pieces.push_front(piece);
-                Ok(true)
-            }
-            None => Ok(false),
+        if self.stream.has_pieces() {
+            return Ok(true);
         }
+        if !self.ended {
+            self.ended = !self.wait_for_bytes().await?;
+        }
+        Ok(!self.ended)
+    }
+
+    fn wait_for_bytes(&mut self) -> BoxFuture<'_, Result<bool, CallError>> {
+        Box::pin(self.time.bound(self.stream.has_more()))
     }
 
     /// Reads exactly `bytes.len()` bytes.
@@ -229,13 +218,8 @@ impl BulkRecv {
                 if !self.has_more().await? {
                     return Err(CallError::PeerClosed);
                 }
-                for piece in &mut self.pieces {
-                    let (now, later) = bytes.split_at_mut(piece.len().min(bytes.len()));
-                    piece.copy_to_slice(now);
-                    bytes = later;
-                }
-                // Dropping a piece is an atomic operation, which waits for all earlier writes to memory. So it follows the last copy.
-                while self.pieces.pop_front_if(|piece| piece.is_empty()).is_some() {}
+                let filled = self.stream.take_into(bytes);
+                bytes = &mut bytes[filled..];
             }
             Ok(())
         })
@@ -248,9 +232,8 @@ impl BulkRecv {
     /// As [`BulkRecv::recv_into`]; [`CallError::TooLarge`] past `max`.
     pub fn recv_message(&mut self, max: usize) -> BoxFuture<'_, Result<Option<Vec<u8>>, CallError>> {
         Box::pin(async move {
-            match self.recv().await? {
-                None => return Ok(None),
-                Some(piece) => self.pieces.push_front(piece),
+            if !self.has_more().await? {
+                return Ok(None);
             }
             let mut len = [0; 4];
             self.recv_into(&mut len).await?;
@@ -271,8 +254,7 @@ impl BulkRecv {
 
     pub(crate) fn abort(&mut self, code: VarInt) {
         self.ended = true;
-        // This fails only if the stream has ended.
-        self.stream.stop(code).ok();
+        self.stream.stop(code);
     }
 }
 

@@ -39,10 +39,20 @@ pub struct MeshConfig {
     /// Whether it connects nodes of this site with those of others, and not the nodes of this site. All nodes then have
     /// the ids of [`NodeId::at_site`].
     pub between_sites: bool,
+    /// What carries the bulk streams. Between sites and on simulated sockets, it is always QUIC.
+    pub bulk_transport: BulkTransport,
     /// The version of the program, for people to read; at most 64 bytes.
     pub build: String,
     /// Bounds and timing.
     pub limits: Limits,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum BulkTransport {
+    #[default]
+    Quic,
+    /// TLS on TCP, at the address and port number of the UDP socket. Streams to a peer that TCP does not reach use QUIC.
+    Tcp,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

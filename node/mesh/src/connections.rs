@@ -15,6 +15,7 @@ use crate::codes;
 use crate::hello::Kind;
 use crate::identity::NodeCertificate;
 use crate::shared::lock;
+use crate::tcp::TcpStatus;
 
 /// quinn gives up a size of datagram after this many lost probes.
 const PROBES_PER_SIZE: u64 = 3;
@@ -56,6 +57,8 @@ pub struct PeerState {
     /// Datagrams sent on its present connections, and how many of them were lost.
     pub sent: u64,
     pub lost: u64,
+    /// `None` if this node uses only QUIC, or has not tried TCP yet.
+    pub tcp: Option<TcpStatus>,
 }
 
 /// All established connections, and the set of nodes behind them.
@@ -141,6 +144,17 @@ impl Connections {
         }
     }
 
+    /// The open control connection that the owner of this certificate has dialled.
+    pub(crate) fn accepted_control(&self, certificate: &NodeCertificate) -> Option<Connection> {
+        let is_wanted = |live: &&PeerConnection| {
+            (live.accepted, live.kind) == (true, Kind::Control)
+                && (live.certificate.name, live.certificate.key) == (certificate.name, certificate.key)
+                && live.connection.close_reason().is_none()
+        };
+        let table = lock(&self.table);
+        table.live.values().map(|entry| &entry.live).find(is_wanted).map(|live| live.connection.clone())
+    }
+
     pub(crate) fn watch(&self) -> watch::Receiver<BTreeSet<NodeId>> {
         self.connected.subscribe()
     }
@@ -168,6 +182,7 @@ impl Connections {
             shrunk_mtu: None,
             sent: 0,
             lost: 0,
+            tcp: None,
         };
         for node in addrs.keys() {
             states.insert(*node, blank(*node, table.past.get(node)));

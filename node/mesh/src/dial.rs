@@ -86,7 +86,14 @@ async fn run(shared: Arc<Shared>, peer: Arc<Peer>, kind: Kind, lane: u8, outcome
             let _registration = Registration { connections: shared.connections.clone(), id };
             link.connected(&connection);
             outcome.send_replace(Some(Ok(connection.clone())));
-            let reason = wait_until_closed(&shared, &peer, link, &connection).await;
+            let closed = wait_until_closed(&shared, &peer, link, &connection);
+            let reason = match shared.tcp_pools.as_ref().filter(|_| kind == Kind::Control) {
+                Some(pools) => tokio::select! {
+                    reason = closed => reason,
+                    never = pools.keep_connected(&shared, &connection, certificate) => match never {},
+                },
+                None => closed.await,
+            };
             debug!(node = %peer.node, ?kind, %reason, "connection ended");
         }
     }

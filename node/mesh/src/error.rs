@@ -122,6 +122,8 @@ pub enum StartError {
     /// The UDP port could not be bound.
     #[error("bind UDP {addr}: {source}")]
     Socket { addr: SocketAddr, source: io::Error },
+    #[error("bind TCP {addr} for shards: {source}")]
+    TcpSocket { addr: SocketAddr, source: io::Error },
     /// A configured limit is out of bounds.
     #[error("mesh limits: {0}")]
     Limits(&'static str),

@@ -6,6 +6,7 @@
 //! connections, so that large transfers never delay a heartbeat. The node that
 //! dialled a connection makes the calls on it, and the other one serves them;
 //! two nodes that call each other have connections in both directions.
+//! With [`BulkTransport::Tcp`], bulk streams within a site use TLS on TCP instead.
 //! [`identity`] holds the site's CA and the certificates of nodes;
 //! [`JoinToken`] and [`join`] admit a machine that has no certificate yet. The
 //! formats are in `docs/formats/mesh.md`.
@@ -54,6 +55,8 @@ mod service;
 mod shared;
 mod socket;
 mod steering;
+mod stream;
+mod tcp;
 #[cfg(test)]
 mod tests;
 mod tls;
@@ -62,7 +65,7 @@ mod undated;
 
 pub use book::{PeerInfo, Strangers};
 pub use bulk::{BulkRecv, BulkSend};
-pub use config::{JUMBO_FRAME_MTU, Limits, MTU_MAX, MeshConfig, URGENT_METHODS};
+pub use config::{BulkTransport, JUMBO_FRAME_MTU, Limits, MTU_MAX, MeshConfig, URGENT_METHODS};
 pub use connections::PeerState;
 pub use error::{CallError, IdentityError, Refused, StartError};
 pub use identity::NodeIdentity;
@@ -73,4 +76,5 @@ pub use mucura_runtime::BoxFuture;
 pub use route::{header_bytes, route_mtu};
 pub use service::{JoinHandler, Refusal, Service};
 pub use socket::{SocketFactory, datagrams};
+pub use tcp::TcpStatus;
 pub use trace::{current_trace, with_trace};

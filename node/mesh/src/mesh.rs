@@ -18,7 +18,7 @@ use crate::authorities::Authorities;
 use crate::batching::BatchingSocket;
 use crate::book::{AddressBook, PeerInfo, Strangers};
 use crate::bulk::{self, BulkRecv, BulkSend};
-use crate::config::MeshConfig;
+use crate::config::{BulkTransport, MeshConfig};
 use crate::connections::{Connected, Connections, PeerState};
 use crate::endpoint::{Seeds, Transports};
 use crate::error::{CallError, IdentityError, Refused, StartError};
@@ -31,7 +31,7 @@ use crate::shared::Shared;
 use crate::socket::SocketFactory;
 use crate::steering::sockets_for;
 use crate::tls::Tls;
-use crate::{admission, call, codes};
+use crate::{admission, call, codes, tcp};
 
 /// A node's mesh endpoint. Clones share it; it closes when the last one is
 /// dropped.
@@ -53,7 +53,17 @@ impl Mesh {
     /// # Errors
     /// [`StartError`].
     pub fn start(config: MeshConfig, runtime: &Runtime, sockets: &SocketFactory) -> Result<Self, StartError> {
-        let MeshConfig { site, node, store, listen, identity, between_sites, mut build, limits } = config;
+        let MeshConfig {
+            site,
+            node,
+            store,
+            listen,
+            identity,
+            between_sites,
+            bulk_transport,
+            mut build,
+            limits,
+        } = config;
         limits.check()?;
         check_name(&identity, site, node)?;
         let book = Arc::new(AddressBook::new());
@@ -78,6 +88,10 @@ impl Mesh {
         let mut bound = sockets.bind_several(listen, limits.socket_buffer, count).map_err(in_bind)?;
         let endpoints =
             bound.iter().cloned().map(start_endpoint).collect::<Result<_, _>>().map_err(in_bind)?;
+        let uses_tcp = bulk_transport == BulkTransport::Tcp && !between_sites && !sockets.is_simulated();
+        let addr = bound[0].local_addr().map_err(in_bind)?;
+        let listener = uses_tcp.then(|| tcp::listen(addr)).transpose();
+        let listener = listener.map_err(|source| StartError::TcpSocket { addr, source })?;
         bound.retain(|socket| socket.max_transmit_segments() > 1);
         build.truncate(build.floor_char_boundary(64));
         let shared = Arc::new(Shared {
@@ -89,6 +103,7 @@ impl Mesh {
             runtime: runtime.clone(),
             endpoints,
             batching_sockets: bound,
+            tcp_pools: uses_tcp.then(tcp::Pools::default),
             transports,
             seeds,
             tls: RwLock::new(Arc::new(tls)),
@@ -105,6 +120,9 @@ impl Mesh {
             stopped: CancellationToken::new(),
         });
         shared.spawn(Box::pin(admission::run(shared.clone())));
+        if let Some(listener) = listener {
+            shared.spawn(Box::pin(tcp::accept_all(shared.clone(), listener)));
+        }
         Ok(Self(Arc::new(Owner(shared))))
     }
 
@@ -249,7 +267,12 @@ impl Mesh {
     /// The state of all peers in the address book, and of other nodes that are
     /// connected, ordered by node.
     pub fn peers(&self) -> Vec<PeerState> {
-        self.shared().connections.states(&self.shared().book.addrs())
+        let shared = self.shared();
+        let mut states = shared.connections.states(&shared.book.addrs());
+        for state in &mut states {
+            state.tcp = shared.tcp_pools.as_ref().and_then(|pools| pools.status(state.node));
+        }
+        states
     }
 
     /// Whether the address book has the node with a key. Others may be connected,

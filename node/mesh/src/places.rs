@@ -39,14 +39,17 @@ impl Places {
             incoming.retry().ok();
             return None;
         }
-        let open = self.open.clone().try_acquire_owned().ok();
-        let place = open.or_else(|| self.reserved.clone().try_acquire_owned().ok().filter(|_| is_known));
-        match place {
+        match self.take(is_known) {
             Some(place) => Some((incoming, place)),
             None => {
                 incoming.refuse();
                 None
             }
         }
+    }
+
+    pub(crate) fn take(&self, is_known: bool) -> Option<OwnedSemaphorePermit> {
+        let open = self.open.clone().try_acquire_owned().ok();
+        open.or_else(|| self.reserved.clone().try_acquire_owned().ok().filter(|_| is_known))
     }
 }

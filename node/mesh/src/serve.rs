@@ -16,12 +16,13 @@ use crate::codes;
 use crate::config::{Limits, URGENT_METHODS};
 use crate::error::{CallError, Refused};
 use crate::frame::{
-    CallHeader, HEADER_BYTES_MAX, ReplyHeader, deadline, decode, header, read_exact_error, read_message,
-    read_rest, with_deadline, write,
+    CallHeader, HEADER_BYTES_MAX, ReplyHeader, deadline, decode, header, read_message, read_rest,
+    with_deadline, write,
 };
 use crate::hello::Kind;
 use crate::service::Refusal;
 use crate::shared::Shared;
+use crate::stream::{Input, Output};
 use crate::trace::with_trace;
 
 /// The longest reason in [`Refusal::Failed`], in bytes.
@@ -66,7 +67,10 @@ pub(crate) async fn connection(
                 let (shared, budget) = (shared.clone(), budget.clone());
                 match kind {
                     Kind::Control => tasks.spawn(serve_call(shared, from, budget, send, recv)),
-                    Kind::Bulk => tasks.spawn(serve_bulk(shared, from, budget, send, recv)),
+                    Kind::Bulk => {
+                        let permits = budget.bulk_streams.clone();
+                        tasks.spawn(serve_bulk(shared, from, permits, Output::Quic(send), Input::quic(recv)))
+                    }
                 };
             }
             Some(ended) = tasks.join_next() => log_panic(ended),
@@ -166,33 +170,42 @@ fn truncate_reason(refusal: Refusal) -> Refusal {
     }
 }
 
-async fn serve_bulk(
+pub(crate) async fn serve_bulk(
     shared: Arc<Shared>,
     from: NodeId,
-    budget: Arc<Budget>,
-    mut send: SendStream,
-    mut recv: RecvStream,
+    permits: Arc<Semaphore>,
+    mut send: Output,
+    mut recv: Input,
 ) {
+    let Ok(permit) = permits.try_acquire_owned() else {
+        send.reset(codes::STREAM_BUSY);
+        return recv.stop(codes::STREAM_BUSY);
+    };
+    let stall = shared.limits.stall_timeout;
+    let time = StreamLimits { deadline: Instant::now() + stall, stall };
+    let (mut send, mut recv) = bulk::stream_halves(send, recv, time, permit);
     let opened = async {
-        let head = read_header(&shared.limits, &mut recv).await?;
-        let permit = budget.bulk_streams.clone().try_acquire_owned().map_err(|_| codes::STREAM_BUSY)?;
+        let head = recv.recv_message(HEADER_BYTES_MAX).await;
+        let head = head.and_then(|bytes| decode::<CallHeader>(&bytes.ok_or(CallError::PeerClosed)?));
+        let head = head.map_err(header_error_code)?;
         let service = shared.service().ok_or(codes::STREAM_BUSY)?;
         let len = usize::try_from(head.len).unwrap_or(usize::MAX);
         if len > BULK_HEADER_BYTES_MAX {
             return Err(codes::STREAM_TOO_LARGE);
         }
-        let time = StreamLimits { deadline: deadline(&head), stall: shared.limits.stall_timeout };
+        let time = StreamLimits { deadline: deadline(&head), stall };
         let mut body = vec![0; len];
-        let read = async { recv.read_exact(&mut body).await.map_err(read_exact_error) };
-        let read = with_deadline(time.deadline.min(Instant::now() + time.stall), read).await;
-        read.map_err(|_| codes::STREAM_MALFORMED)?;
-        Ok((head, permit, service, time, body))
+        recv.recv_into(&mut body).await.map_err(|_| codes::STREAM_MALFORMED)?;
+        Ok((head, service, time, body))
     };
-    let (head, permit, service, time, body) = match opened.await {
+    let (head, service, time, body) = match opened.await {
         Ok(opened) => opened,
-        Err(code) => return reset_both(&mut send, &mut recv, code),
+        Err(code) => {
+            send.abort(code);
+            return recv.abort(code);
+        }
     };
-    let (send, recv) = bulk::stream_halves(send, recv, time, permit);
+    (send.time, recv.time) = (time, time);
     let work = service.bulk(from, head.method, body.into(), send, recv);
     // At the deadline both halves of the stream are dropped, which the peer
     // sees as a reset.
@@ -209,12 +222,16 @@ async fn serve_bulk(
 pub(crate) async fn read_header(limits: &Limits, recv: &mut RecvStream) -> Result<CallHeader, VarInt> {
     let head =
         with_deadline(Instant::now() + limits.stall_timeout, read_message(recv, HEADER_BYTES_MAX)).await;
-    head.and_then(|bytes| decode(&bytes)).map_err(|error| match error {
+    head.and_then(|bytes| decode(&bytes)).map_err(header_error_code)
+}
+
+fn header_error_code(error: CallError) -> VarInt {
+    match error {
         CallError::Timeout => codes::STREAM_TIMED_OUT,
         CallError::TooLarge => codes::STREAM_TOO_LARGE,
         CallError::Refused(Refused::Malformed) => codes::STREAM_MALFORMED,
         _ => codes::STREAM_CANCELLED,
-    })
+    }
 }
 
 /// Log lines of this call carry the trace id of the client request behind it,
@@ -225,7 +242,7 @@ fn span(head: &CallHeader) -> Span {
 
 /// Resets a stream in both directions. If the sending half were merely dropped,
 /// quinn would end it in order, as if the answer were complete.
-pub(crate) fn reset_both(send: &mut SendStream, recv: &mut RecvStream, code: VarInt) {
+fn reset_both(send: &mut SendStream, recv: &mut RecvStream, code: VarInt) {
     // Both calls fail only if the peer is caller_gone.
     send.reset(code).ok();
     recv.stop(code).ok();

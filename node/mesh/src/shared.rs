@@ -20,6 +20,7 @@ use crate::notices::Notices;
 use crate::resolver::Resolver;
 use crate::service::{JoinHandler, Service};
 use crate::steering::socket_of;
+use crate::tcp::Pools;
 use crate::tls::Tls;
 
 /// What all tasks of one mesh endpoint share.
@@ -36,6 +37,8 @@ pub(crate) struct Shared {
     pub(crate) endpoints: Vec<Endpoint>,
     /// The sockets that could send several datagrams in one call when they were bound.
     pub(crate) batching_sockets: Vec<Arc<dyn quinn::AsyncUdpSocket>>,
+    /// `None` if all bulk streams use QUIC.
+    pub(crate) tcp_pools: Option<Pools>,
     pub(crate) transports: Transports,
     pub(crate) seeds: Seeds,
     pub(crate) tls: RwLock<Arc<Tls>>,

@@ -11,3 +11,4 @@ mod hostile;
 mod join;
 mod liveness;
 mod steering;
+mod tcp;

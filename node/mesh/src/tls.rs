@@ -28,11 +28,15 @@ use crate::undated::Undated;
 pub(crate) const ALPN_MESH: &[u8] = b"mucura/1";
 /// The ALPN protocol of a machine that wants to become a node.
 pub(crate) const ALPN_JOIN: &[u8] = b"mucura-join/1";
+/// The ALPN protocol of bulk streams on TCP.
+const ALPN_TCP: &[u8] = b"mucura-bulk/1";
 
 /// The TLS settings of this node, for accepting and for dialling.
 pub(crate) struct Tls {
     pub(crate) server: Arc<QuicServerConfig>,
     pub(crate) client: Arc<QuicClientConfig>,
+    pub(crate) tcp_server: Arc<rustls::ServerConfig>,
+    pub(crate) tcp_client: Arc<rustls::ClientConfig>,
     /// The dates of this node's certificate.
     pub(crate) validity: Validity,
     pub(crate) identity: NodeIdentity,
@@ -96,7 +100,12 @@ impl Tls {
             .map_err(failed)?;
         client.alpn_protocols = vec![ALPN_MESH.to_vec()];
         client.resumption = Resumption::disabled();
+        let (mut tcp_server, mut tcp_client) = (server.clone(), client.clone());
+        tcp_server.alpn_protocols = vec![ALPN_TCP.to_vec()];
+        tcp_client.alpn_protocols = vec![ALPN_TCP.to_vec()];
         Ok(Self {
+            tcp_server: Arc::new(tcp_server),
+            tcp_client: Arc::new(tcp_client),
             validity: identity.certificate()?.validity,
             identity: identity.clone(),
             server: Arc::new(QuicServerConfig::try_from(server).map_err(|e| crypto("set up TLS", e))?),
@@ -115,7 +124,7 @@ pub(crate) fn joiner(
     Ok(Arc::new(QuicClientConfig::try_from(client).map_err(|e| crypto("set up TLS", e))?))
 }
 
-fn joiner_config(
+pub(crate) fn joiner_config(
     ca_fingerprint: [u8; 32],
     clock: Arc<dyn Clock>,
     alpn: &[u8],

@@ -226,6 +226,9 @@ pub struct Demo {
     /// The metadata engine of a new demo; sled by default. With a list such as redb,sled, the nodes alternate.
     #[arg(long, value_delimiter = ',', value_parser = ["sled", "redb"])]
     pub engine: Vec<String>,
+    /// What carries shards between the nodes of a new demo.
+    #[arg(long, env = "MUCURA_MESH_SHARD_TRANSPORT", default_value = "quic", value_parser = ["quic", "tcp"])]
+    pub shard_transport: String,
     /// Serve HTTPS, with certificates from the demo's own CA.
     #[arg(long)]
     pub tls: bool,

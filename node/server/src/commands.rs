@@ -257,6 +257,7 @@ async fn run_demo(arguments: Demo) -> anyhow::Result<()> {
         nodes: arguments.nodes,
         drives: arguments.drives,
         engines: arguments.engine,
+        shard_transport: arguments.shard_transport,
         tls: arguments.tls,
         s3_port: arguments.s3_port,
         access_key: arguments.access_key,

@@ -268,6 +268,7 @@ impl Machine {
             settings: settings(),
         };
         MemberConfig {
+            shard_transport: Default::default(),
             listen: any_address(MESH_PORT),
             moved: Default::default(),
             sites_listen: (!self.record.sites.is_empty()).then(|| any_address(SITES_PORT)),

@@ -164,6 +164,7 @@ impl Site {
             log.store = StoreKind::Redb { cache_bytes: 16 << 20 };
         }
         let config = MemberConfig {
+            shard_transport: Default::default(),
             listen: self.addrs[node],
             moved: Default::default(),
             sites_listen: None,

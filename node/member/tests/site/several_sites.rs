@@ -53,6 +53,7 @@ async fn call_as_stranger(stranger: &Site, host: &Site) -> Result<Bytes, CallErr
         identity: dir.identity(disk).unwrap(),
         between_sites: false,
         build: "test".into(),
+        bulk_transport: Default::default(),
         limits: Limits::default(),
     };
     let mesh = Mesh::start(config, &runtime, &SocketFactory::udp()).unwrap();

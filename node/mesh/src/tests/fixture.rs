@@ -37,13 +37,18 @@ pub(crate) struct Site {
     pub(crate) id: SiteId,
     pub(crate) ca: SiteCa,
     pub(crate) runtime: Runtime,
+    pub(crate) transport: BulkTransport,
 }
 
 impl Site {
     pub(crate) fn new(id: u16) -> Self {
         let runtime = Runtime::real(1);
         let ca = identity::make_ca(SiteId(id), runtime.clock.now_ms()).unwrap();
-        Self { id: SiteId(id), ca, runtime }
+        Self { id: SiteId(id), ca, runtime, transport: BulkTransport::Quic }
+    }
+
+    pub(crate) fn with_tcp() -> Self {
+        Self { transport: BulkTransport::Tcp, ..Self::new(1) }
     }
 
     pub(crate) fn identity(&self, node: u64) -> NodeIdentity {
@@ -58,6 +63,7 @@ impl Site {
             listen: "127.0.0.1:0".parse().unwrap(),
             identity: self.identity(node),
             between_sites: false,
+            bulk_transport: self.transport,
             build: "test".to_owned(),
             // Small buffers, because many tests run at once, and larger ones
             // would log warnings.
@@ -67,7 +73,9 @@ impl Site {
 
     /// Starts a node that admits every node of the site.
     pub(crate) fn start(&self, config: MeshConfig) -> Mesh {
-        self.start_on(config, &SocketFactory::udp()).unwrap()
+        // The TCP port with the number of a free UDP port may be in use.
+        let mut attempts = (0..10).map(|_| self.start_on(config.clone(), &SocketFactory::udp()));
+        attempts.find(|started| !matches!(started, Err(StartError::TcpSocket { .. }))).unwrap().unwrap()
     }
 
     pub(crate) fn start_on(&self, config: MeshConfig, sockets: &SocketFactory) -> Result<Mesh, StartError> {
@@ -214,10 +222,17 @@ impl Service for TestService {
                     self.began.notify_one();
                     std::future::pending().await
                 }
+                // Refuses the stream with a reason, and reads nothing.
+                FAIL => drop(send.send_message(b"no space").await.and_then(|()| send.finish())),
+                // Sends until it is stopped.
+                GROW => {
+                    let _notice = OnDrop(self.dropped.clone());
+                    while send.send(vec![7; 100_000].into()).await.is_ok() {}
+                }
                 // Answers how the stream ended. Without a header it only
                 // answers if it ended in order.
                 _ => {
-                    send.send_message(b"began").await.unwrap();
+                    send.send_message(b"began").await.ok();
                     let outcome = loop {
                         match recv.recv().await {
                             Ok(Some(_)) => {}
@@ -226,8 +241,7 @@ impl Service for TestService {
                         }
                     };
                     if outcome == "whole" || !header.is_empty() {
-                        send.send_message(outcome.as_bytes()).await.unwrap();
-                        send.finish().unwrap();
+                        send.send_message(outcome.as_bytes()).await.and_then(|()| send.finish()).ok();
                     }
                 }
             }

@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 60] = [
+pub const KEYS: [Key; 61] = [
     key(
         "node",
         "dir",
@@ -68,6 +68,13 @@ pub const KEYS: [Key; 60] = [
         "[]",
         "The new addresses of the other nodes, as \"NAME HOST:PORT\". Only needed after all nodes have \
          changed their addresses at once; set it on every node until all are up again.",
+    ),
+    key(
+        "mesh",
+        "shard_transport",
+        r#""quic""#,
+        "What carries shards within the site: \"quic\", or \"tcp\", which needs less CPU time. TCP uses TLS, \
+         and the address and port number of `listen`. Two nodes use QUIC unless both have \"tcp\" and can connect.",
     ),
     key(
         "sites",

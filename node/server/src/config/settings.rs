@@ -72,6 +72,7 @@ section!(MeshSettings {
     listen: String = "127.0.0.1:7400".to_owned(),
     advertise: String = String::new(),
     moved: Vec<String> = Vec::new(),
+    shard_transport: String = "quic".to_owned(),
 });
 section!(SitesSettings {
     listen: String = String::new(),
@@ -147,6 +148,10 @@ fn split_moved(text: &str) -> Option<(&str, &str)> {
 }
 
 impl MeshSettings {
+    pub(crate) fn uses_tcp(&self) -> bool {
+        self.shard_transport.eq_ignore_ascii_case("tcp")
+    }
+
     /// The new addresses of nodes, by name.
     pub fn moved(&self) -> BTreeMap<String, String> {
         let moved = self.moved.iter().filter_map(|moved| split_moved(moved));
@@ -339,6 +344,25 @@ impl Settings {
             if share_a_port(address, other) {
                 faults.push((key, format!("{address} has the same port as {other_key}")));
             }
+        }
+        if self.mesh.uses_tcp() {
+            for (key, address) in [
+                ("s3.listen", &self.s3.listen),
+                ("admin.listen", &self.admin.listen),
+                ("health.listen", &self.health.listen),
+                ("console.listen", &self.console.listen),
+                ("grid.listen", &self.grid.listen),
+            ] {
+                if share_a_port(address, &self.mesh.listen) {
+                    faults.push((
+                        key,
+                        format!("{address} has the port of mesh.listen, which shards use with TCP"),
+                    ));
+                }
+            }
+        } else if !self.mesh.shard_transport.eq_ignore_ascii_case("quic") {
+            let value = &self.mesh.shard_transport;
+            faults.push(("mesh.shard_transport", format!("{value:?} is neither quic nor tcp")));
         }
         let limits = self.sites.limits.iter().map(|limit| limit.parse::<HourlyLimit>());
         faults.extend(limits.filter_map(Result::err).map(|reason| ("sites.limits", reason)));

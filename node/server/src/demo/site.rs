@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use mucura_runtime::{Runtime, replace_file};
 
 use crate::config::{RootKey, Settings};
+use crate::demo::DemoOptions;
 use crate::demo::authority::Authority;
 use crate::demo::state::{CA_FILE, DemoState};
 use crate::found::{Founded, NodePlan, found_site};
@@ -21,13 +22,21 @@ pub(super) async fn make(
     runtime: &Runtime,
     dir: &Path,
     state: &DemoState,
-    engines: &[String],
+    options: &DemoOptions,
 ) -> anyhow::Result<Founded> {
     let root = RootKey::new(&state.access_key, &state.secret_key).map_err(|e| anyhow::anyhow!("{e}"))?;
     let mut plans: Vec<NodePlan> =
         (0..usize::from(state.nodes)).filter_map(|index| plan(dir, state, index)).collect();
-    for (plan, engine) in plans.iter_mut().zip(engines.iter().cycle()) {
+    for (plan, engine) in plans.iter_mut().zip(options.engines.iter().cycle()) {
         plan.settings.metadata.engine.clone_from(engine);
+    }
+    for (plan, port) in plans.iter_mut().zip(&state.ports.mesh) {
+        let mesh = &mut plan.settings.mesh;
+        mesh.shard_transport.clone_from(&options.shard_transport);
+        if mesh.uses_tcp() {
+            // The console has the TCP port of this number on 127.0.0.1.
+            mesh.listen = format!("127.0.0.2:{port}");
+        }
     }
     let founded = found_site(runtime, &state.name, &root, &plans).await?;
     if state.tls {

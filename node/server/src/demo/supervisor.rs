@@ -49,6 +49,8 @@ pub struct DemoOptions {
     pub drives: Option<u16>,
     /// The metadata engines that the nodes of a new demo get in turn.
     pub engines: Vec<String>,
+    /// The value of `mesh.shard_transport` in a new demo.
+    pub shard_transport: String,
     /// Whether the S3 endpoints are to speak HTTPS.
     pub tls: bool,
     /// The first of the ports, which are consecutive.
@@ -177,7 +179,7 @@ async fn load_or_make(runtime: &Runtime, dir: &Path, options: &DemoOptions) -> a
             );
         }
     }
-    site::make(runtime, dir, &state, &options.engines).await?;
+    site::make(runtime, dir, &state, options).await?;
     state.save(disk, dir)?;
     Ok(state)
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use mucura_admin_api::calls::doctor::Finding;
-use mucura_mesh::PeerState;
+use mucura_mesh::{PeerState, TcpStatus};
 use mucura_types::NodeId;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -25,6 +25,7 @@ pub(super) async fn examine(node: &Node) -> Vec<Finding> {
     let peers = node.store.peers();
     let mut findings: Vec<Finding> = peers.iter().map(examine_line).collect();
     findings.extend(peers.iter().filter_map(packet_size::examine));
+    findings.extend(peers.iter().filter_map(examine_tcp));
     if node.member.mesh.has_lost_batching() {
         findings.push(warning("UDP", NO_BATCHING.to_owned()));
     }
@@ -58,6 +59,20 @@ fn examine_line(peer: &PeerState) -> Finding {
     } else {
         fine(&subject, text)
     }
+}
+
+fn examine_tcp(peer: &PeerState) -> Option<Finding> {
+    let (subject, addr) = (format!("node {}", peer.node), peer.addr?);
+    Some(match peer.tcp.as_ref()? {
+        TcpStatus::Connected => fine(&subject, format!("shards use TCP to {addr}")),
+        TcpStatus::Failed { reason } => warning(
+            &subject,
+            format!(
+                "shards use QUIC, because TCP to {addr} fails: {reason}. Set mesh.shard_transport to \"tcp\" on \
+                 that node, and check the firewalls and the MTU"
+            ),
+        ),
+    })
 }
 
 /// Connects to an endpoint that clients or operators use.
@@ -102,6 +117,7 @@ mod tests {
             shrunk_mtu: None,
             sent: 1000,
             lost: 1,
+            tcp: None,
         };
         assert_eq!(examine_line(&good).text, "10.0.0.2:7400 (UDP) responds in 0.2 ms");
         let far = PeerState { rtt: Some(Duration::from_millis(20)), ..good.clone() };

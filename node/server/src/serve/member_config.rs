@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use mucura_consensus::{ConsensusConfig, StoreKind, Timing};
 use mucura_member::{CERTIFICATE_LIFE, KnownNode, LockedDir, MemberConfig, Membership};
+use mucura_mesh::BulkTransport;
 use mucura_s3_wire::request::OBJECT_PART_LEN_MAX;
 use mucura_store::{PART_BYTES_MIN, SiteSettings, StoreConfig};
 use mucura_types::MIB;
@@ -26,6 +27,7 @@ pub(super) fn member_config(
     let membership = dir.membership();
     Ok(MemberConfig {
         listen: address(&settings.mesh.listen)?,
+        shard_transport: if settings.mesh.uses_tcp() { BulkTransport::Tcp } else { BulkTransport::Quic },
         moved: settings.mesh.moved(),
         sites_listen: match settings.sites.listen.as_str() {
             "" => None,
