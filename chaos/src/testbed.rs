@@ -109,13 +109,15 @@ impl Testbed {
         let (ip, line) = (Ipv4Addr::new(10, site, 0, node), Ipv4Addr::new(10, site, 1, node));
         let dir = self.root.join(&name);
         let engine = if node % 2 == 1 { "redb" } else { "sled" };
+        // A site then has pairs of nodes with either transport.
+        let transport = if node.is_multiple_of(3) { "quic" } else { "tcp" };
         let console = if plan.needs(Need::Console) {
             format!(" MUCURA_CONSOLE_LISTEN={CONSOLE}")
         } else {
             String::new()
         };
         let definitions = format!(
-            "DIR={}\nENGINE={engine}\nexport {NODE_SETTINGS}{console} MUCURA_SITES_LISTEN={ip}:{SITES_PORT} MUCURA_SITES_ADVERTISE={line}:{SITES_PORT}\n{}",
+            "DIR={}\nENGINE={engine}\nTRANSPORT={transport}\nexport {NODE_SETTINGS}{console} MUCURA_SITES_LISTEN={ip}:{SITES_PORT} MUCURA_SITES_ADVERTISE={line}:{SITES_PORT}\n{}",
             quoted(&dir),
             include_str!("testbed/service.sh")
         );

@@ -9,6 +9,7 @@ from harness.ports import PortBlock
 
 from .client import Client, Refused, Unavailable
 
+SHARD_TRANSPORT = "MUCURA_MESH_SHARD_TRANSPORT"
 # How long a site may take for something that it does by itself, while many histories share the machine.
 TIMEOUT_S = 90
 SETTINGS = {
@@ -49,6 +50,8 @@ class Centre:
                 "MUCURA_SITES_ADVERTISE": wan.expose(self.host, port),
                 "MUCURA_METADATA_ENGINE": ENGINES[(number + node) % 2],
             }
+            if nodes > 1:
+                machine.environment[SHARD_TRANSPORT] = "tcp"
             self._clients[machine] = Client(machine.addresses["s3"], console, machine.addresses["admin"])
         self.paused_jobs = set()
         # The drive that has failed or rotted. A second one would exceed what the erasure code tolerates.

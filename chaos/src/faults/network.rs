@@ -1,4 +1,4 @@
-//! Cuts between nodes and between sites, by nftables. Only the UDP ports of nodes are blocked, so ssh and clients get through.
+//! Cuts between nodes and between sites, by nftables. Only the ports between nodes are blocked, so ssh and clients get through.
 
 use futures_util::future::try_join_all;
 
@@ -161,7 +161,7 @@ async fn partition(
             rules.push((
                 *receiver,
                 format!(
-                    "{family} saddr {{ {senders} }} {family} daddr {} udp dport {}",
+                    "{family} saddr {{ {senders} }} {family} daddr {} meta l4proto {{ udp, tcp }} th dport {}",
                     mesh.ip(),
                     mesh.port()
                 ),

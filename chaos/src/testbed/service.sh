@@ -1,4 +1,5 @@
-# What stands in for systemd on a machine of the testbed. DIR is the machine's directory, and ENGINE its metadata engine.
+# What stands in for systemd on a machine of the testbed. DIR is the machine's directory, ENGINE its metadata engine,
+# and TRANSPORT its transport for shards.
 
 STATE=$DIR/fault
 CPU=${CPU_CGROUP:+$CPU_CGROUP/${DIR##*/}}
@@ -10,10 +11,11 @@ stop_node() { end_node TERM; }
 kill_node() { end_node KILL; }
 
 start_node() {
-    # Early releases have only sled, and reject the variable.
-    engine=$(if "$DIR/mucura" serve --print-example-config | grep redb >/dev/null; then echo "$ENGINE"; fi)
+    # Earlier releases reject the variables of settings that they do not have.
+    example=$("$DIR/mucura" serve --print-example-config) || true
     (
-        export MUCURA_METADATA_ENGINE="$engine"
+        case $example in *redb*) export MUCURA_METADATA_ENGINE="$ENGINE" ;; esac
+        case $example in *shard_transport*) export MUCURA_MESH_SHARD_TRANSPORT="$TRANSPORT" ;; esac
         for group in "$CPU" "$MEMORY"; do
             [ -z "$group" ] || echo 0 >"$group/cgroup.procs"
         done

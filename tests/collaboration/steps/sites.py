@@ -2,7 +2,7 @@
 
 from datetime import datetime
 
-from ..centre import eventually
+from ..centre import SHARD_TRANSPORT, eventually
 from ..client import Refused, require
 from ..world import Violation
 from .registry import find, step
@@ -40,7 +40,10 @@ def kill(world, site, node):
     6, is_thorough=True, other=lambda draw: draw.one_of(it for it in draw.world.sites if it.stopped_machines)
 )
 def restart(world, other):
+    """In a site of several nodes, the operator also changes the node's transport for shards."""
     for machine in require(other.stopped_machines, "all nodes run"):
+        if transport := machine.environment.get(SHARD_TRANSPORT):
+            machine.environment[SHARD_TRANSPORT] = "quic" if transport == "tcp" else "tcp"
         machine.start()
     _await_leader(world, other)
 

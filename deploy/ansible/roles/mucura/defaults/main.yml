@@ -8,6 +8,8 @@ mucura_package: >-
   or query('fileglob', playbook_dir ~ '/../../' ~ mucura_system.package)) | sort | last }}
 # The IPv4 address at which the other machines reach this one.
 mucura_address: "{{ ansible_host }}"
+# What carries shards between the nodes: quic, or tcp, which needs less CPU time and also uses TCP port 7400.
+mucura_shard_transport: quic
 # More keys of docs/reference/configuration.md, by section: {s3: {region: eu-west-1}}. Other keys are removed from a node's file.
 mucura_settings: {}
 # Files that these keys refer to, such as a mail password. They are copied into the node directory.

@@ -33,4 +33,4 @@
       ansible.builtin.include_tasks: firewalld.yml
       vars:
         mucura_link_ports: "{{ mucura_settings.sites.listen | default('') | regex_findall('[0-9]+$') | map('regex_replace', '$', '/udp') | list }}"
-        mucura_ports: "{{ ['7400/udp', '8443/tcp', '9000-9001/tcp', '9400-9401/tcp'] + mucura_link_ports }}"
+        mucura_ports: "{{ ['7400/udp', '7400/tcp', '8443/tcp', '9000-9001/tcp', '9400-9401/tcp'] + mucura_link_ports }}"

@@ -37,6 +37,7 @@ mucura_whole_configuration: >-
   {{ mucura_configuration | combine(mucura_https_configuration if mucura_https_files else {},
   mucura_grid_configuration if mucura_grid_name else {},
   {'grid': {'proxy_protocol': 1}} if mucura_grid_name and mucura_proxy_addresses else {},
+  {'mesh': {'shard_transport': mucura_shard_transport}} if mucura_shard_transport != 'quic' else {},
   {'node': {'extra_ca_file': 'extra-ca.pem'}} if mucura_ca_file else {},
   {'console': {'operator_networks': mucura_admin_networks}} if mucura_admin_networks else {},
   mucura_settings, recursive=true) }}
