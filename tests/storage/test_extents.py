@@ -1,7 +1,9 @@
 """On real file systems, each shard lies in one extent, and takes no more space than it needs."""
 
+import json
 import os
 import re
+import statistics
 import subprocess
 from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection
@@ -11,6 +13,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from harness.clients import boto3_client
+from harness.demo import binary
 from harness.fleet import Fleet
 from harness.waiting import wait_for
 
@@ -64,7 +67,7 @@ def begin_upload(fleet, key):
     return closing(connection)
 
 
-def test_shards_that_are_written_in_turns_are_not_interleaved(fleet):
+def extents_after_uploads_in_turns(fleet):
     with ExitStack() as stack:
         uploads = [stack.enter_context(begin_upload(fleet, f"file{it}")) for it in range(UPLOADS)]
         for sent_mib in range(UPLOAD_MIB):
@@ -78,9 +81,37 @@ def test_shards_that_are_written_in_turns_are_not_interleaved(fleet):
                 "the drive has this round",
             )
         assert [upload.getresponse().status for upload in uploads] == [200] * UPLOADS
-    extents = [count_extents(path) for path in shard_files(fleet)]
+    return [count_extents(path) for path in shard_files(fleet)]
+
+
+@pytest.fixture(scope="module")
+def model():
+    """The mean number of pieces that the simulation of spinning disks assumes for the same uploads."""
+    return json.loads(subprocess.check_output([binary("mucura-sim"), "--scale", "pieces"]))
+
+
+def test_shards_that_are_written_in_turns_are_not_interleaved(fleet, model):
+    extents = extents_after_uploads_in_turns(fleet)
+    assert statistics.mean(extents) == pytest.approx(model["preallocated"], abs=0.2)
     # ext4 splits a file that meets the end of a block group.
     assert len(extents) >= UPLOADS and max(extents) <= 2 and extents.count(1) >= len(extents) - 2, extents
+
+
+@pytest.mark.needs("strace")
+def test_the_disk_model_counts_the_pieces_of_shards_without_preallocation(fleet, model, request):
+    failing = ["--trace=fallocate", "--inject=fallocate:error=EOPNOTSUPP", "--output=/dev/null"]
+    command = ["strace", "--follow-forks", *failing, f"--attach={fleet.machines[0].process.pid}"]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as strace:
+        try:
+            assert "attached" in strace.stderr.readline()
+            pieces = statistics.mean(extents_after_uploads_in_turns(fleet))
+        finally:
+            strace.terminate()
+            strace.communicate()
+    print(f"{pieces:.1f} pieces, and {model['not_preallocated']:.1f} in the model")
+    # The model follows XFS. ext4 reserves some blocks ahead by itself, and so makes fewer pieces.
+    least = 0.7 * model["not_preallocated"] if request.node.callspec.id == "xfs" else 1.5
+    assert least <= pieces <= 1.3 * model["not_preallocated"]
 
 
 def test_a_shard_that_ends_early_frees_the_rest_of_its_blocks(fleet):

@@ -6,6 +6,7 @@ mod clients;
 mod hardware;
 mod loader;
 mod measure;
+mod pieces;
 mod site;
 mod system_calls;
 mod table;
@@ -20,6 +21,7 @@ Simulates a large site on spinning disks, and prints how long its jobs take. WHA
   large [ROW]...      the table for 100 nodes with 12 drives each; name one row at a time, to save memory
   check [NAME]...     the tests that count operations
   system-calls        the opens, reads and syncs of a PUT, a GET, a scrub and a repair, as JSON
+  pieces              the pieces of a shard among concurrent uploads, with and without preallocation, as JSON
 
 The rows are: imbalance, scrub, power-cut, read, write, write-slow-syncs, garbage, disk, node, drain.";
 
@@ -33,6 +35,7 @@ pub(crate) fn run(words: &[String]) -> ExitCode {
         ["large", rows @ ..] => table::print(table::LARGE, rows),
         ["check", names @ ..] => checks::run(names),
         ["system-calls"] => system_calls::print(),
+        ["pieces"] => pieces::print(),
         _ => Err(HELP.to_owned()),
     };
     result.map_or_else(

@@ -13,6 +13,7 @@ use crate::scale::clients::{Operation, get, put, put_at};
 use crate::scale::hardware::Scale;
 use crate::scale::loader::key;
 use crate::scale::measure::Loss;
+use crate::scale::pieces;
 use crate::scale::site::{CALL_TIMEOUT, Plan, Site};
 use crate::scale::table::USUAL_SHARDS;
 
@@ -20,9 +21,10 @@ use crate::scale::table::USUAL_SHARDS;
 type Verdict = Result<(bool, String), String>;
 type Check = fn() -> Verdict;
 
-const CHECKS: [(&str, Check); 13] = [
+const CHECKS: [(&str, Check); 14] = [
     ("slow-uploads", slow_uploads_are_not_cut_into_small_chunks),
     ("one-sync", a_shard_costs_one_sync),
+    ("one-piece", a_shard_lies_in_one_piece),
     ("large-reads", a_download_reads_several_stripes_with_one_seek),
     ("idle", an_idle_site_does_not_scan_its_chunks),
     ("idle-packets", idle_nodes_exchange_few_packets),
@@ -86,6 +88,16 @@ fn a_shard_costs_one_sync() -> Verdict {
     site.call(0, async move |node| put(&node.store, bucket, "part".into(), 8 << 20).await)?;
     let syncs: u64 = site.take_counts().iter().map(|counts| counts.file_syncs).sum();
     Ok((syncs == 11, format!("{syncs} syncs of files for 11 shards")))
+}
+
+fn a_shard_lies_in_one_piece() -> Verdict {
+    let ((pieces, read_s), (scattered, scattered_s)) = (pieces::measure(true)?, pieces::measure(false)?);
+    Ok((
+        pieces == 1.0 && scattered_s > 1.3 * read_s,
+        format!(
+            "{pieces} piece, read in {read_s:.2} s; without preallocation {scattered:.1}, in {scattered_s:.2} s"
+        ),
+    ))
 }
 
 fn a_download_reads_several_stripes_with_one_seek() -> Verdict {

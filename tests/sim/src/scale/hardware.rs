@@ -12,6 +12,7 @@ use mucura_runtime::{
 };
 use mucura_types::MIB;
 
+use crate::scale::pieces::Blocks;
 use crate::world::elapsed;
 
 const SEEK: Duration = Duration::from_micros(6_700);
@@ -38,6 +39,8 @@ pub(crate) struct Scale {
     pub(crate) charges_every_sync: bool,
     /// Whether the bytes of shards are dropped, to save memory. They cannot be read then.
     pub(crate) discards_shards: bool,
+    /// Whether the file system can allocate blocks before they are written.
+    pub(crate) preallocates: bool,
 }
 
 /// What a drive has done. Opens, reads and syncs are those of shards and their directories.
@@ -47,6 +50,8 @@ pub(crate) struct Counts {
     pub(crate) reads: u64,
     pub(crate) file_syncs: u64,
     pub(crate) directory_syncs: u64,
+    /// How often a shard has continued in a further piece.
+    pub(crate) breaks: u64,
     pub(crate) busy: Duration,
 }
 
@@ -60,6 +65,7 @@ struct Spindle {
     head: (PathBuf, std::ops::Range<u64>),
     /// Whether names have changed since the last sync.
     has_new_names: bool,
+    blocks: Blocks,
 }
 
 struct State {
@@ -118,7 +124,9 @@ impl Hardware {
 
     /// Empties the caches and the queues, as a power cut does.
     pub(crate) fn reset(&self) {
-        self.state().spindles.clear();
+        for spindle in self.state().spindles.values_mut() {
+            *spindle = Spindle { blocks: std::mem::take(&mut spindle.blocks), ..Spindle::default() };
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -160,7 +168,10 @@ impl Spindle {
         let is_sequential = file == path && (last.end == offset || follows_header);
         self.head = (path.to_owned(), offset..offset + len as u64);
         let bytes = len as f64 * if is_cells(offset, len) { scale.bytes } else { 1.0 };
-        TRANSFER_PER_MIB.mul_f64(bytes / MIB as f64) + if is_sequential { Duration::ZERO } else { SEEK }
+        // One seek is enough to reach a piece at which the transfer begins.
+        let range = offset + u64::from(!is_sequential)..offset + len as u64;
+        let seeks = self.blocks.breaks(path, range).count() + usize::from(!is_sequential);
+        TRANSFER_PER_MIB.mul_f64(bytes / MIB as f64) + SEEK.mul_f64(seeks as f64)
     }
 }
 
@@ -202,6 +213,7 @@ impl Disk for Hardware {
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         self.queue(to, |spindle, _| {
             spindle.has_new_names = true;
+            spindle.blocks.rename(from, to);
             Duration::ZERO
         });
         self.disk.rename(from, to)
@@ -211,6 +223,7 @@ impl Disk for Hardware {
         self.disk.remove_file(path)?;
         self.queue(path, |spindle, _| {
             spindle.has_new_names = true;
+            spindle.blocks.remove(path);
             spindle.look_up(path)
         });
         Ok(())
@@ -256,6 +269,15 @@ struct ChargedFile {
     is_shard: bool,
 }
 
+impl ChargedFile {
+    fn allocate(&self, len: u64) {
+        self.hardware.queue(&self.path, |spindle, _| {
+            spindle.counts.breaks += u64::from(spindle.blocks.allocate(&self.path, len));
+            Duration::ZERO
+        });
+    }
+}
+
 impl File for ChargedFile {
     fn read_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<usize> {
         let len = self.file.read_at(bytes, offset)?;
@@ -285,6 +307,19 @@ impl File for ChargedFile {
             return Ok(());
         }
         self.file.write_at(bytes, offset)
+    }
+
+    fn write_uncached_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.allocate(offset + bytes.len() as u64);
+        self.write_at(bytes, offset)
+    }
+
+    fn preallocate(&self, len: u64) -> bool {
+        let is_supported = self.hardware.state().scale.preallocates;
+        if is_supported {
+            self.allocate(len);
+        }
+        is_supported
     }
 
     fn sync(&self) -> io::Result<()> {

@@ -17,6 +17,7 @@ pub(crate) const USUAL_SHARDS: Scale = Scale {
     entries: 1.0,
     charges_every_sync: false,
     discards_shards: false,
+    preallocates: true,
 };
 const SHARDS_OF_PARTS: Scale = Scale { bytes: MIB as f64 / SHARD_BYTES as f64, ..USUAL_SHARDS };
 /// A power cut is simulated with the names and records of so many chunks, to save time.
