@@ -180,7 +180,7 @@ def test_another_node_completes_a_move_after_the_tab_is_closed_and_its_node_has_
 @pytest.mark.long
 def test_the_memory_of_a_move_does_not_grow_with_the_folder(new_demo, folder):
     # sled, a larger cache and huge pages would fill with the new metadata, as they do after any writes.
-    settings = {"MUCURA_METADATA_ENGINE": "redb", "MUCURA_METADATA_CACHE_MIB": "8", "MIMALLOC_ALLOW_THP": "0"}
+    settings = {"MUCURA_METADATA_ENGINE": "redb", "MUCURA_METADATA_CACHE_MIB": "8"}
     site, counts, peaks = new_demo(nodes=1, environment=settings), (20_000, 200_000), []
     people = [Researcher.invited(site, folder, "ada") for _ in counts]
     for ada, count in zip(people, counts, strict=True):

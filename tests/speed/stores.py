@@ -14,6 +14,7 @@ from pathlib import Path
 import requests
 
 from harness import ceph
+from harness.ports import PortBlock
 from harness.site import Keys
 from harness.waiting import Final, wait_for
 
@@ -111,15 +112,30 @@ class Minio(Store):
             f"{url}{self.folder}/{node}-{drive}" for node, url in enumerate(self.endpoints) for drive in "ab"
         ]
         for listener in listeners:
-            self.spawn(
-                *("minio", "server", "--quiet", "--certs-dir", certs, "--address", listener, *drives),
-                MINIO_ROOT_USER=self.keys.access_key,
-                MINIO_ROOT_PASSWORD=self.keys.secret_key,
-                MINIO_STORAGE_CLASS_STANDARD="EC:2",
-                MINIO_CI_CD="1",
-                MINIO_UPDATE="off",
-                MINIO_BROWSER="off",
-            )
+            self.serve(listener, drives, parity=2)
+        self.wait_for_http("/minio/health/cluster")
+
+    def serve(self, listener, drives, parity):
+        self.spawn(
+            *("minio", "server", "--quiet", "--certs-dir", self.folder / "certs"),
+            *("--address", listener, *drives),
+            MINIO_ROOT_USER=self.keys.access_key,
+            MINIO_ROOT_PASSWORD=self.keys.secret_key,
+            MINIO_STORAGE_CLASS_STANDARD=f"EC:{parity}",
+            MINIO_CI_CD="1",
+            MINIO_UPDATE="off",
+            MINIO_BROWSER="off",
+        )
+
+
+class SingleMinio(Minio):
+    """One node with three drives, and the erasure code 2+1. Several of these can run at a time."""
+
+    def start(self):
+        self._ports = PortBlock()
+        listener = f"127.0.0.1:{self._ports.first}"
+        self.endpoints = [f"http://{listener}"]
+        self.serve(listener, [self.folder / drive for drive in "abc"], parity=1)
         self.wait_for_http("/minio/health/cluster")
 
 

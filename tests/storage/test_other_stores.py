@@ -228,8 +228,6 @@ def test_the_memory_of_an_import_does_not_grow_with_the_bucket(folder, tmp_path)
             )
             # A larger cache would fill with the new metadata, and look like growth.
             settings = {"MUCURA_METADATA_ENGINE": "redb", "MUCURA_METADATA_CACHE_MIB": "8"}
-            # Partly used huge pages would add to the resident memory, by an amount that varies between runs.
-            settings["MIMALLOC_ALLOW_THP"] = "0"
             demo = Demo(folder / f"site-{bucket}", 1, environment=settings)
             try:
                 assert writes_of(run_import(demo.start(), minio, bucket, folder))[0] == count

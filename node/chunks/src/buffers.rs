@@ -34,6 +34,8 @@ struct Usage {
     idle_memory: BTreeMap<usize, Vec<Vec<u8>>>,
     idle_units: usize,
     used_units: usize,
+    /// For each size, the fewest idle buffers since the last call of [`BufferPool::free_unused`].
+    unused: BTreeMap<usize, usize>,
 }
 
 /// No buffer came free before the deadline, or the pool is too small for one of
@@ -84,6 +86,21 @@ impl BufferPool {
         })
     }
 
+    /// Frees the buffers that have been idle since the previous call.
+    pub fn free_unused(&self) {
+        let mut usage = self.0.usage();
+        let Usage { idle_memory, idle_units, unused, .. } = &mut *usage;
+        let mut freed = Vec::new();
+        for (class, idle) in idle_memory {
+            let count = unused.get(class).map_or(0, |count| idle.len().min(*count));
+            freed.extend(idle.drain(..count));
+            *idle_units -= count * class;
+            unused.insert(*class, idle.len());
+        }
+        drop(usage);
+        drop(freed);
+    }
+
     pub fn used(&self) -> usize {
         self.0.usage().used_units * UNIT_BYTES
     }
@@ -118,6 +135,8 @@ impl Pool {
         usage.used_units += class;
         if let Some(memory) = usage.idle_memory.get_mut(&class).and_then(Vec::pop) {
             usage.idle_units -= class;
+            let left = usage.idle_memory.get(&class).map_or(0, Vec::len);
+            usage.unused.entry(class).and_modify(|unused| *unused = left.min(*unused));
             return memory;
         }
         // Before allocating, free idle memory of other sizes, so that memory in
@@ -272,6 +291,22 @@ mod tests {
         assert_eq!(pool.used(), 0);
         let again = pool.acquire(100_000, soon()).await.unwrap();
         assert_eq!(again[99_999], 7, "the same memory came back");
+    }
+
+    #[tokio::test]
+    async fn only_buffers_that_were_idle_for_a_whole_interval_are_freed() {
+        let pool = BufferPool::new(1 << 20);
+        let take = async || pool.acquire(UNIT_BYTES, soon()).await.unwrap();
+        let idle_after_freeing = || {
+            pool.free_unused();
+            pool.0.usage().idle_units
+        };
+        drop([take().await, take().await, take().await]);
+        assert_eq!(idle_after_freeing(), 3);
+        drop(take().await);
+        drop(take().await);
+        assert_eq!(idle_after_freeing(), 1);
+        assert_eq!(idle_after_freeing(), 0);
     }
 
     proptest! {

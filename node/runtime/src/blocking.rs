@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 
 use crate::boxed::{AnyResult, BoxFuture, Typed};
+use crate::threads::Threads;
 
 /// Erasure coding of so many bytes takes about as long as handing the work to another thread.
 const INLINE_BYTES_MAX: usize = 256 << 10;
@@ -19,7 +20,7 @@ pub struct Blocking(Mode);
 
 #[derive(Clone)]
 enum Mode {
-    Threads(Arc<Semaphore>),
+    Threads(Arc<Threads>),
     Inline,
     Paced {
         pace: Arc<dyn Fn(Option<&Path>) -> Pace + Send + Sync>,
@@ -48,6 +49,8 @@ pub enum BlockingError {
     Panicked(String),
     #[error("a blocking task was cancelled, because the process is shutting down")]
     Ending,
+    #[error("the system has refused to start a thread: {0}")]
+    NoThread(std::io::Error),
 }
 
 /// Blocks the current thread for `period`. Only work that runs on [`Blocking`]
@@ -57,10 +60,10 @@ pub fn block_for(period: Duration) {
 }
 
 impl Blocking {
-    /// Runs at most `limit` pieces of work at once, each on a thread of tokio's
-    /// pool. Further work waits for its turn.
+    /// Runs at most `limit` pieces of work at once, each on a thread of its own.
+    /// Further work waits for its turn. The end of the process does not wait for work that has no caller.
     pub fn threads(limit: usize) -> Self {
-        Self(Mode::Threads(Arc::new(Semaphore::new(limit.max(1)))))
+        Self(Mode::Threads(Arc::new(Threads::new(limit))))
     }
 
     /// Runs work on the calling thread, before [`Blocking::run`] returns.
@@ -131,7 +134,6 @@ impl Blocking {
     }
 
     /// [`Blocking::run`] for a caller that has erased the types already.
-    #[allow(clippy::disallowed_methods)] // The only call that hands work to threads.
     pub fn run_boxed(
         &self,
         work: Box<dyn FnOnce() -> AnyResult + Send>,
@@ -167,15 +169,7 @@ impl Blocking {
                     }
                     Ok(result)
                 }
-                Mode::Threads(limit) => {
-                    let permit = limit.clone().acquire_owned().await.map_err(|_| BlockingError::Ending)?;
-                    let job = tokio::task::spawn_blocking(move || {
-                        let result = work();
-                        drop(permit);
-                        result
-                    });
-                    job.await.map_err(ended)
-                }
+                Mode::Threads(threads) => threads.run(work).await,
             }
         })
     }

@@ -14,10 +14,12 @@ mod boxed;
 mod clock;
 mod disk;
 mod entropy;
+mod memory;
 mod patient_disk;
 mod real_disk;
 mod redb_file;
 mod simulated;
+mod threads;
 mod timings;
 mod tls;
 mod watched;
@@ -31,6 +33,7 @@ pub use disk::{
     DIRECT_IO_ALIGN, DirEntry, Disk, File, Inodes, OpenMode, Space, read_exact_at, read_file, replace_file,
 };
 pub use entropy::{Entropy, OsEntropy};
+pub use memory::{collect_thread_heap, release_free_memory};
 pub use patient_disk::{LongWaits, PatientDisk};
 pub use real_disk::RealDisk;
 pub use redb_file::{DetachOnDrop, RedbFile, call_engine};
@@ -38,11 +41,6 @@ pub use simulated::{DiskImage, SimClock, SimDisk, SimEntropy, SimFault, Simulate
 pub use timings::{Timing, Timings};
 pub use tls::tls_provider;
 pub use watched::{WatchedEntry, list_watched};
-
-/// Requests make many small allocations on several threads, which glibc serves more slowly. mimalloc also puts the
-/// buffers of bodies on huge pages. It is declared here because the crate of the program is not optimised.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Handles to the machine that a node runs on, real or simulated.
 #[derive(Clone)]

@@ -3,12 +3,10 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _};
+use mucura_runtime::collect_thread_heap;
 use mucura_types::text::{error_chain, escape_lines};
 
 use crate::cli::Arguments;
-
-/// Each drive and each pool bounds its own threads. This is above their sum, so that disks which hang take none from others.
-const THREADS_MAX: usize = 4096;
 
 /// Runs the program. `version` is what `--version` prints after its name.
 pub fn main(version: &'static str) -> ExitCode {
@@ -17,7 +15,7 @@ pub fn main(version: &'static str) -> ExitCode {
     // No other user of the machine may open the keys, certificates and data that this process writes.
     rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
     let runtime =
-        tokio::runtime::Builder::new_multi_thread().max_blocking_threads(THREADS_MAX).enable_all().build();
+        tokio::runtime::Builder::new_multi_thread().on_thread_park(collect_thread_heap).enable_all().build();
     let result = match runtime {
         Ok(runtime) => runtime.block_on(crate::run(arguments)),
         Err(error) => Err(anyhow::Error::new(error).context("start the async runtime")),

@@ -4,6 +4,7 @@ mod accounts;
 mod authorities;
 mod buffer_memory;
 mod embedded;
+mod idle_memory;
 mod key_files;
 mod known_disks;
 mod listeners;
@@ -130,6 +131,7 @@ async fn start_node(
     node.store.run(move || services.clone());
     let counted = node.clone();
     node.store.run(move || CountSite::new(counted.clone()));
+    node.member.spawn(idle_memory::release_periodically(node.store.clone(), runtime.blocking.clone()));
     Ok(node)
 }
 

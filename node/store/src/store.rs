@@ -281,6 +281,12 @@ impl Store {
         self.0.config.site
     }
 
+    /// Frees the transfer buffers that have not been needed since the previous call.
+    pub fn free_unused_buffers(&self) {
+        self.0.chunks.pools.free_unused();
+        self.0.drives.keeper.free_unused_buffers();
+    }
+
     pub fn rate_limits(&self) -> &RateLimits {
         &self.0.rate_limits
     }

@@ -110,6 +110,12 @@ impl Pools {
         self.reads.used() > self.reads.budget() / 4 * 3
     }
 
+    pub(crate) fn free_unused(&self) {
+        [&self.uploads, &self.slow_uploads, &self.reads, &self.recovery]
+            .into_iter()
+            .for_each(BufferPool::free_unused);
+    }
+
     /// Bytes of all pools that are in use.
     pub(crate) fn used(&self) -> usize {
         self.received.used()

@@ -223,6 +223,10 @@ impl Keeper {
         Ok(())
     }
 
+    pub(crate) fn free_unused_buffers(&self) {
+        self.pool.free_unused();
+    }
+
     /// Receives a shard from a peer, and writes it to its drive.
     pub(crate) async fn serve_write(&self, head: WriteHeader, mut send: BulkSend, mut recv: BulkRecv) {
         let result = self.take_in(&head, &mut recv).await;
