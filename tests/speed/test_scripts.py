@@ -108,3 +108,22 @@ def test_the_idle_benchmark_prints_a_ratio():
 def test_the_backup_benchmark_follows_and_restores(folder):
     report = output_of("backups", "--objects=20000", "--writes=500", f"--dir={folder}")
     assert re.search(r"memory of the follower: \d+ MiB.*transferred [\d.]+ times", report, re.S), report
+
+
+@pytest.mark.root
+@pytest.mark.needs("minio")
+def test_the_memory_benchmark_compares_and_runs_a_limited_node(folder):
+    options = ["--passes=1", "--scale=0.05", f"--dir={folder}"]
+    table = output_of("memory", "--rounds=1", "--idle-s=0", *options)
+    assert re.search(r"^\| Ratio to MinIO \| [\d.]+ \| [\d.]+ \|$", table, re.M), table
+    assert "with a limit of 1024 MiB" in output_of("memory", "--limit-mib=1024", *options)
+
+
+@pytest.mark.full
+def test_the_ageing_benchmark_plots_its_curves_and_finds_that_a_new_site_still_grows(folder):
+    plot = folder / "ageing.svg"
+    table = output_of(
+        "ageing", "--minutes=0.3", "--collect-s=0", f"--plot={plot}", f"--dir={folder}", status=1
+    )
+    assert "(rises)" in table and "after everything was deleted" in table
+    assert plot.read_text().count("<polyline") == 7 * 4

@@ -250,6 +250,20 @@ async fn connections_are_used_again_however_their_streams_have_ended() {
 }
 
 #[tokio::test]
+async fn stopping_a_stream_that_the_peer_has_completed_does_not_stop_the_next_one() {
+    let (a, _b, _) = pair(|_| {}).await;
+    for _ in 0..5 {
+        let (mut send, recv) = a.open(TWO, ECHO, pattern(9, 1), within(60_000)).await.unwrap();
+        send.finish().unwrap();
+        round_trip(&a, 100_000).await;
+        drop((send, recv));
+        echo(&a, 2).await.unwrap();
+        round_trip(&a, 1).await;
+    }
+    assert!(!has_used_quic(&a));
+}
+
+#[tokio::test]
 async fn a_peer_that_sends_without_reading_ends_with_its_stream() {
     let (a, _b, service) = pair(|limits| limits.stall_timeout = Duration::from_secs(600)).await;
     let (mut send, recv) = a.open(TWO, GROW, Bytes::new(), within(600_000)).await.unwrap();
