@@ -9,7 +9,7 @@ use std::time::Duration;
 use quinn::Connection;
 use rustls::pki_types::ServerName;
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tracing::info;
@@ -56,10 +56,8 @@ impl Pool {
     /// Keeps one spare connection, so that a node learns in the background when TCP stops or begins to work.
     pub(super) async fn maintain(self: Arc<Self>, shared: &Arc<Shared>) -> Infallible {
         loop {
-            if !self.close_unused(shared.limits.unused_bulk_timeout)
-                && let Some(channel) = self.connect(shared).await
-            {
-                self.put(channel);
+            if !self.close_unused(shared.limits.unused_bulk_timeout) {
+                self.add_connection(shared).await;
             }
             sleep(if self.is_connected() { CHECK_INTERVAL } else { RETRY_DELAY }).await;
         }
@@ -75,13 +73,20 @@ impl Pool {
 
     /// An idle connection or a new one. `None` if TCP does not work, or all permitted connections are in use.
     pub(super) async fn take(self: &Arc<Self>, shared: &Arc<Shared>) -> Option<Arc<Channel>> {
-        if let Some(channel) = self.take_idle() {
-            return Some(channel);
-        }
-        let _handshake = self.handshakes.acquire().await.ok()?;
-        match self.take_idle() {
-            None if self.is_connected() => Box::pin(self.connect(shared)).await,
-            found => found,
+        loop {
+            match self.take_idle() {
+                None if self.is_connected() => {}
+                found => return found,
+            }
+            // The handshake has a task of its own. A caller that is not polled for a while would let it time out.
+            let (pool, for_task, (done, added)) = (self.clone(), shared.clone(), oneshot::channel());
+            shared.spawn(Box::pin(async move {
+                let _handshake = pool.handshakes.acquire().await;
+                let has_idle = !lock(&pool.state).idle.is_empty();
+                // This fails if the caller has left.
+                done.send(has_idle || (pool.is_connected() && pool.add_connection(&for_task).await)).ok();
+            }));
+            added.await.ok().filter(|has_added| *has_added)?;
         }
     }
 
@@ -117,20 +122,20 @@ impl Pool {
         !idle.is_empty()
     }
 
-    /// Opens a connection, and records whether that has worked.
-    async fn connect(self: &Arc<Self>, shared: &Arc<Shared>) -> Option<Arc<Channel>> {
-        let permit = self.connections.clone().try_acquire_owned().ok()?;
+    /// Opens an idle connection, and records whether TCP works.
+    async fn add_connection(self: &Arc<Self>, shared: &Shared) -> bool {
+        let Ok(permit) = self.connections.clone().try_acquire_owned() else { return false };
         let attempt = timeout(shared.limits.connect_timeout, self.dial(shared)).await;
         match attempt.unwrap_or_else(|_| Err(io::Error::other("the attempt timed out"))) {
             Ok(owner) => {
                 self.set_status(TcpStatus::Connected);
-                let channel = owner.0.clone();
+                self.put(owner.0.clone());
                 self.own(shared, owner, permit);
-                Some(channel)
+                true
             }
             Err(error) => {
                 self.set_status(TcpStatus::Failed { reason: error.to_string() });
-                None
+                false
             }
         }
     }

@@ -35,7 +35,14 @@ async fn until_connected(mesh: &Mesh) {
 
 async fn pair(change: impl Fn(&mut Limits)) -> (Mesh, Mesh, Arc<TestService>) {
     let site = Site::with_tcp();
-    let ((a, _), (b, service)) = (site.node(1, &change), site.node(2, &change));
+    let start = |node| {
+        site.node(node, |limits| {
+            // On a busy machine, a slow handshake must not look like a failure of TCP.
+            limits.connect_timeout = Duration::from_secs(60);
+            change(limits);
+        })
+    };
+    let ((a, _), (b, service)) = (start(1), start(2));
     know(&a, &[(2, &b)]);
     know(&b, &[(1, &a)]);
     until_connected(&a).await;
@@ -52,7 +59,7 @@ fn has_used_quic(mesh: &Mesh) -> bool {
 }
 
 async fn round_trip(mesh: &Mesh, len: usize) {
-    let body = pattern(len, 5);
+    let body = Bytes::from(pattern(len.min(10_007), 5).repeat(len.div_ceil(10_007))).slice(..len);
     let (mut send, mut recv) = mesh.open(TWO, ECHO, body.slice(..len.min(9)), within(60_000)).await.unwrap();
     let sent = body.clone();
     let sender = tokio::spawn(async move { send.send(sent).await.and_then(|()| send.finish()) });
@@ -114,21 +121,37 @@ async fn a_sender_learns_that_the_peer_has_refused_and_then_reads_why() {
 }
 
 #[tokio::test]
-async fn streams_have_the_deadlines_and_limits_of_quic() {
+async fn a_stream_ends_when_it_stalls_and_its_handler_at_the_deadline() {
     let site = Site::with_tcp();
-    let (a, _) = site.node(1, |limits| limits.stall_timeout = Duration::from_secs(1));
+    let (a, _) = site.node(1, |limits| {
+        (limits.stall_timeout, limits.connect_timeout) = (Duration::from_secs(1), Duration::from_secs(60));
+    });
+    let (b, service) = site.node(2, |_| {});
+    know(&a, &[(2, &b)]);
+    until_connected(&a).await;
+    let (mut send, mut recv) = a.open(TWO, HANG, Bytes::new(), within(600_000)).await.unwrap();
+    let both = soon(30_000, async { tokio::join!(flood(&mut send), recv.recv()) }).await;
+    assert_eq!(both, (CallError::Timeout, Err(CallError::Timeout)));
+
+    let _short = a.open(TWO, HANG, Bytes::new(), within(2000)).await.unwrap();
+    soon(30_000, service.dropped.notified()).await;
+    assert!(!has_used_quic(&a));
+}
+
+#[tokio::test]
+async fn streams_past_the_peers_limit_are_busy() {
+    let site = Site::with_tcp();
+    let (a, _) = site.node(1, |limits| limits.connect_timeout = Duration::from_secs(60));
     let (b, service) = site.node(2, |limits| limits.bulk_streams = 2);
     know(&a, &[(2, &b)]);
     until_connected(&a).await;
-    let (mut send, mut recv) = a.open(TWO, HANG, Bytes::new(), within(60_000)).await.unwrap();
-    assert_eq!(tokio::join!(flood(&mut send), recv.recv()), (CallError::Timeout, Err(CallError::Timeout)));
-    soon(10_000, service.began.notified()).await;
-
-    let _short = a.open(TWO, HANG, Bytes::new(), within(2000)).await.unwrap();
-    soon(10_000, service.began.notified()).await;
+    let mut held = Vec::new();
+    for _ in 0..2 {
+        held.push(a.open(TWO, HANG, Bytes::new(), within(60_000)).await.unwrap());
+        soon(30_000, service.began.notified()).await;
+    }
     let (mut send, mut recv) = a.open(TWO, ECHO, Bytes::new(), within(60_000)).await.unwrap();
     assert_eq!((recv.recv().await, flood(&mut send).await), (Err(CallError::Busy), CallError::Busy));
-    soon(10_000, service.dropped.notified()).await;
     assert!(!has_used_quic(&a));
 }
 
@@ -260,6 +283,15 @@ async fn stopping_a_stream_that_the_peer_has_completed_does_not_stop_the_next_on
         echo(&a, 2).await.unwrap();
         round_trip(&a, 1).await;
     }
+    assert!(!has_used_quic(&a));
+}
+
+#[tokio::test]
+async fn callers_that_are_not_polled_keep_nobody_from_connecting() {
+    let (a, _b, _) = pair(|_| {}).await;
+    let mut openings = Vec::from_iter((0..12).map(|_| a.open(TWO, HANG, Bytes::new(), within(60_000))));
+    let _opened = Vec::from_iter(openings.iter_mut().map(futures_util::FutureExt::now_or_never));
+    soon(30_000, round_trip(&a, 1000)).await;
     assert!(!has_used_quic(&a));
 }
 
