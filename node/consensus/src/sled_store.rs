@@ -1,7 +1,8 @@
 //! A state store on disk, in sled.
 
 use std::path::Path;
-use std::sync::{PoisonError, RwLock};
+use std::sync::{PoisonError, RwLock, mpsc};
+use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_metadata::WriteSet;
@@ -12,6 +13,11 @@ use crate::state_store::{self, Load, StateStore, StoreError, Visit, check_value,
 
 /// How many rows are loaded into sled in one batch.
 const LOAD_BATCH_ROWS: usize = 1000;
+/// sled's flusher thread frees one segment of 512 KiB in each interval. Without it, writes of inline objects leave
+/// sparse segments behind faster than they free them, and the file grows to many times the size of its rows.
+const FLUSH_INTERVAL_MS: u64 = 250;
+/// Dropping a database waits for its flusher thread, and would wait for ever if damaged data had made that panic.
+const DROP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Rows in sled 0.34. They are in one tree, which a pointer row names.
 ///
@@ -26,8 +32,38 @@ pub(crate) struct SledStore {
 
 struct Open {
     current: sled::Tree,
-    // Declared last, so that the trees are dropped before the database.
     db: sled::Db,
+    // Declared last, so that it is dropped last.
+    last_handle: LastHandle<sled::Db>,
+}
+
+/// The handle with which a database ends. It is dropped on a thread of its own, so that the wait is bounded.
+struct LastHandle<T: Send + 'static>(Option<T>);
+
+impl<T: Send + 'static> LastHandle<T> {
+    fn drop_within(&mut self, timeout: Duration) -> Result<(), StoreError> {
+        let Some(handle) = self.0.take() else { return Ok(()) };
+        let (dropped, outcome) = mpsc::sync_channel(1);
+        let end = move || {
+            drop(handle);
+            dropped.send(()).ok();
+        };
+        // Without a thread, the closure and its handle have been dropped here.
+        if std::thread::Builder::new().name("sled-close".into()).spawn(end).is_err() {
+            return Ok(());
+        }
+        outcome
+            .recv_timeout(timeout)
+            .map_err(|_| StoreError::Bad("sled panicked or hung while it was closed".into()))
+    }
+}
+
+impl<T: Send + 'static> Drop for LastHandle<T> {
+    fn drop(&mut self) {
+        if let Err(error) = self.drop_within(DROP_TIMEOUT) {
+            tracing::debug!(%error, "a state store was not closed in order");
+        }
+    }
 }
 
 impl SledStore {
@@ -39,10 +75,14 @@ impl SledStore {
                 .path(dir)
                 .mode(sled::Mode::HighThroughput)
                 .cache_capacity(cache_bytes)
-                .flush_every_ms(None)
+                .flush_every_ms(Some(FLUSH_INTERVAL_MS))
                 .use_compression(false)
                 .print_profile_on_drop(false);
-            let db = open_when_unlocked(|| config.open(), is_locked, block_for).map_err(without_lock_code)?;
+            let opened =
+                open_when_unlocked(|| config.open(), is_locked, block_for).map_err(without_lock_code)?;
+            // After an error, local variables are dropped in reverse order.
+            let last_handle = LastHandle(Some(opened.clone()));
+            let db = opened;
             let name = match db.get(pointer(group))? {
                 Some(name) => name,
                 None => {
@@ -52,7 +92,7 @@ impl SledStore {
                 }
             };
             let current = db.open_tree(name)?;
-            Ok(Self { group, open: RwLock::new(Some(Open { current, db })) })
+            Ok(Self { group, open: RwLock::new(Some(Open { current, db, last_handle })) })
         })
     }
 
@@ -143,9 +183,10 @@ impl StateStore for SledStore {
     fn close(&self) -> Result<(), StoreError> {
         let open = self.open.write().unwrap_or_else(PoisonError::into_inner).take();
         let open = open.ok_or_else(|| StoreError::Bad("the store is closed".into()))?;
-        // Dropping the database flushes it too, and may panic, so it happens
-        // inside the guard.
-        guard(move || open.db.flush().map(drop))
+        guard(|| open.db.flush())?;
+        let Open { current, db, mut last_handle } = open;
+        drop((current, db));
+        last_handle.drop_within(DROP_TIMEOUT)
     }
 }
 
@@ -268,6 +309,50 @@ mod tests {
         assert_eq!(tries, state_store::LOCKED_TRIES);
         let broken = || Err::<(), _>(sled::Error::ReportableBug("broken".into()));
         assert!(open_when_unlocked(broken, is_locked, |_| panic!("it is no lock")).is_err());
+    }
+
+    #[test]
+    fn the_space_of_overwritten_inline_objects_is_freed_in_the_background() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = SledStore::open(dir.path(), GroupId(0), CACHE).unwrap();
+        // Each batch also changes many small pages once. They keep its segment in use until they are moved.
+        let small =
+            |row: u32, value: u8| (Bytes::from(format!("small/{row:05}")), Some(Bytes::from(vec![value])));
+        store.apply(&(0..20_000).map(|row| small(row, 0)).collect()).unwrap();
+        let overwrite = |round: u32| {
+            let value = Bytes::from(round.to_be_bytes().repeat(1024));
+            let inline = (0..48).map(|row| (Bytes::from(format!("inline/{row}")), Some(value.clone())));
+            let once = (0..100).map(|page| small((round * 100 + page) * 10 % 20_000, 1));
+            store.apply(&inline.chain(once).collect()).unwrap();
+        };
+        (0..20).for_each(overwrite);
+        let file = dir.path().join("db");
+        let modified = || std::fs::metadata(&file).unwrap().modified().unwrap();
+        store.with(|open| open.db.flush()).unwrap();
+        let after_writes = modified();
+        let is_cleaned = (0..600).any(|_| {
+            block_for(Duration::from_millis(100));
+            modified() > after_writes
+        });
+        assert!(is_cleaned, "no page was moved out of a sparse segment");
+    }
+
+    #[test]
+    fn a_database_that_hangs_or_panics_when_it_is_dropped_is_a_bad_store() {
+        struct Database(mpsc::Receiver<bool>);
+        impl Drop for Database {
+            fn drop(&mut self) {
+                assert_ne!(self.0.recv(), Ok(false), "planted");
+            }
+        }
+        for (outcome, timeout) in
+            [(Some(true), DROP_TIMEOUT), (Some(false), DROP_TIMEOUT), (None, Duration::ZERO)]
+        {
+            let (sender, receiver) = mpsc::sync_channel(1);
+            outcome.inspect(|outcome| sender.send(*outcome).unwrap());
+            let dropped = LastHandle(Some(Database(receiver))).drop_within(timeout);
+            assert_eq!(dropped.is_ok(), outcome == Some(true), "{outcome:?}");
+        }
     }
 
     #[test]
