@@ -76,9 +76,10 @@ def test_a_change_restarts_each_node_once(folder: Path) -> None:
     build_package(folder)
     change = """
 play
-play --extra-vars '{"mucura_settings": {"s3": {"region": "lyon"}}}'
+play --extra-vars '{"mucura_settings": {"s3": {"region": "lyon"}}, "mucura_shard_transport": "tcp"}'
 for address in 10.0.0.1 10.0.0.2 10.0.0.3; do
     [[ $(./ssh "$address" 'journalctl --unit mucura' | grep --count 'node started') == 2 ]]
+    ./ssh "$address" 'ss --listening --tcp --numeric' | grep "$address:7400"
 done
 """
     output = run_with_containers(folder, MACHINES + change, timeout_s=400, **SETTINGS)

@@ -7,6 +7,7 @@ needs root.
 """
 
 import argparse
+import multiprocessing
 import os
 import queue
 import statistics
@@ -14,7 +15,7 @@ import sys
 import tempfile
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
@@ -126,21 +127,28 @@ def memory_cgroup(limit_bytes: int):
         group.rmdir()
 
 
-def survive(folder: Path, options: argparse.Namespace) -> None:
-    body, done, transfers = os.urandom(LARGE_BYTES), threading.Event(), []
+def transfer_large(site: Site, clients: int, done: threading.Event) -> list[int]:
+    """Returns the statuses of the downloads."""
+    body = os.urandom(LARGE_BYTES)
 
-    def transfer(number: int) -> None:
-        with closing(RawS3.of(fleet.site(), timeout_s=TIMEOUT_S)) as client:
-            key = f"large/{number}"
+    def transfer(number: int) -> list[int]:
+        with closing(RawS3.of(site, timeout_s=TIMEOUT_S)) as client:
+            key, statuses = f"large/{number}", []
             put(client, key, body)
             while not done.is_set():
-                # A few clients keep writing, so that the old versions fit on the disk.
-                if number % 8 == 0:
+                # Only a few clients keep writing, so that the old versions fit on the disk.
+                if number % 8 == 0 and len(statuses) % 4 == 0:
                     put(client, key, body)
                 response = client.get(BUCKET, key)
                 assert response.status == 503 or response.body == body, f"GET {key}: {response.status}"
-                transfers.append(response.status)
+                statuses.append(response.status)
+            return statuses
 
+    with ThreadPoolExecutor(clients) as pool:
+        return [status for statuses in pool.map(transfer, range(clients)) for status in statuses]
+
+
+def survive(folder: Path, options: argparse.Namespace) -> None:
     with memory_cgroup(options.limit_mib * MIB) as group, Fleet(folder, options.nodes, DRIVES) as fleet:
         node = fleet.machines[0]
         fleet.found(options.nodes)
@@ -151,14 +159,18 @@ def survive(folder: Path, options: argparse.Namespace) -> None:
         node.start()
         node.program, pid, begun = program, node.process.pid, time.monotonic()
         wait_for(lambda: fleet.client().request("PUT", f"/{BUCKET}").status == 200, 60, "the site serves")
-        with ThreadPoolExecutor(CLIENTS) as pool:
-            running = [pool.submit(transfer, number) for number in range(round(CLIENTS * options.scale))]
+        # In one process, the large transfers would hold Python's interpreter lock most of the time.
+        with (
+            multiprocessing.Manager() as manager,
+            ProcessPoolExecutor(1, initializer=os.nice, initargs=(19,)) as pool,
+        ):
+            done = manager.Event()
+            running = pool.submit(transfer_large, fleet.site(), round(CLIENTS * options.scale), done)
             try:
                 overwrite(fleet.site(), 10 * options.passes, options.scale)
             finally:
                 done.set()
-            for each in running:
-                each.result()
+            transfers = running.result()
         print(
             f"The node has survived {time.monotonic() - begun:.0f} s with a limit of {options.limit_mib} MiB."
             f" Its peak was {processes.peak_rss_bytes(pid) / MIB:.0f} MiB."

@@ -62,12 +62,13 @@ const ROWS: [(&str, Row); 10] = [
     ("scrub", Row::Job(scrub)),
     ("power-cut", Row::Job(power_cut)),
     ("read", Row::Job(read)),
+    // This comes before the writes, whose overload leaves work for the disks.
+    ("garbage", Row::Job(garbage)),
     ("write", Row::Job(|site, _| write(site, "Clients write, in parts of 8 MiB", false))),
     (
         "write-slow-syncs",
         Row::Job(|site, _| write(site, "Clients write, if every directory sync takes 15 ms", true)),
     ),
-    ("garbage", Row::Job(garbage)),
     ("disk", Row::Rebuild(Loss::DeadDisk, "Rebuild of a dead disk")),
     ("node", Row::Rebuild(Loss::DeadNode, "Rebuild of a node")),
     ("drain", Row::Rebuild(Loss::DrainedNode, "Drain of a node")),
