@@ -132,17 +132,19 @@ def transfer_large(site: Site, clients: int, done: threading.Event) -> list[int]
     body = os.urandom(LARGE_BYTES)
 
     def transfer(number: int) -> list[int]:
-        with closing(RawS3.of(site, timeout_s=TIMEOUT_S)) as client:
-            key, statuses = f"large/{number}", []
-            put(client, key, body)
-            while not done.is_set():
-                # Only a few clients keep writing, so that the old versions fit on the disk.
-                if number % 8 == 0 and len(statuses) % 4 == 0:
+        key, statuses = f"large/{number}", []
+        # This process has a low priority, and the node would close a connection that it leaves idle for long.
+        connect = lambda: closing(RawS3.of(site, timeout_s=TIMEOUT_S))  # noqa: E731
+        while not (statuses and done.is_set()):
+            # Only a few clients keep writing, so that the old versions fit on the disk.
+            if not statuses or (number % 8 == 0 and len(statuses) % 4 == 0):
+                with connect() as client:
                     put(client, key, body)
+            with connect() as client:
                 response = client.get(BUCKET, key)
-                assert response.status == 503 or response.body == body, f"GET {key}: {response.status}"
-                statuses.append(response.status)
-            return statuses
+            assert response.status == 503 or response.body == body, f"GET {key}: {response.status}"
+            statuses.append(response.status)
+        return statuses
 
     with ThreadPoolExecutor(clients) as pool:
         return [status for statuses in pool.map(transfer, range(clients)) for status in statuses]
@@ -162,7 +164,7 @@ def survive(folder: Path, options: argparse.Namespace) -> None:
         # In one process, the large transfers would hold Python's interpreter lock most of the time.
         with (
             multiprocessing.Manager() as manager,
-            ProcessPoolExecutor(1, initializer=os.nice, initargs=(19,)) as pool,
+            ProcessPoolExecutor(1, initializer=os.nice, initargs=(10,)) as pool,
         ):
             done = manager.Event()
             running = pool.submit(transfer_large, fleet.site(), round(CLIENTS * options.scale), done)
