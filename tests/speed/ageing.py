@@ -49,6 +49,8 @@ def start_site(stack: ExitStack, folder: Path, nodes: int) -> Fleet:
         machine.environment["MUCURA_SITES_LISTEN"] = f"127.0.0.1:{ports.first + number}"
         machine.environment["MUCURA_METADATA_ENGINE"] = ("sled", "redb")[number % 2]
         machine.environment["MUCURA_MESH_SHARD_TRANSPORT"] = "tcp" if number < 2 else "quic"
+        # The index of the log takes memory, and by default the hour would end before the first snapshot.
+        machine.environment["MUCURA_METADATA_SNAPSHOT_LOG_MIB"] = "16"
     fleet.found(nodes, folder.name)
     for key, value in SETTINGS.items():
         fleet.ctl().run("config", "set", key, value)
