@@ -122,7 +122,7 @@ mod tests {
         let mut wire = Wire::new(listener.accept().await.unwrap().0, Arc::default());
         let sent: Vec<u8> = (0..=250).cycle().take(1 << 20).collect();
         let receive = async {
-            let (mut received, mut most_read_ahead) = (Vec::new(), 0);
+            let (mut received, mut most_read_ahead) = (Vec::<u8>::new(), 0);
             let mut page = [0; SHORT_READ_BYTES];
             while received.len() < sent.len() {
                 let len = wire.read(&mut page).await.unwrap();
