@@ -1,12 +1,12 @@
 //! A state store on disk, in sled.
 
 use std::path::Path;
-use std::sync::{PoisonError, RwLock, mpsc};
+use std::sync::{PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_metadata::WriteSet;
-use mucura_runtime::block_for;
+use mucura_runtime::{block_for, is_dropped_within};
 use mucura_types::GroupId;
 
 use crate::state_store::{self, Load, StateStore, StoreError, Visit, check_value, open_when_unlocked};
@@ -43,18 +43,10 @@ struct LastHandle<T: Send + 'static>(Option<T>);
 impl<T: Send + 'static> LastHandle<T> {
     fn drop_within(&mut self, timeout: Duration) -> Result<(), StoreError> {
         let Some(handle) = self.0.take() else { return Ok(()) };
-        let (dropped, outcome) = mpsc::sync_channel(1);
-        let end = move || {
-            drop(handle);
-            dropped.send(()).ok();
-        };
-        // Without a thread, the closure and its handle have been dropped here.
-        if std::thread::Builder::new().name("sled-close".into()).spawn(end).is_err() {
-            return Ok(());
+        match is_dropped_within(handle, timeout) {
+            true => Ok(()),
+            false => Err(StoreError::Bad("sled panicked or hung while it was closed".into())),
         }
-        outcome
-            .recv_timeout(timeout)
-            .map_err(|_| StoreError::Bad("sled panicked or hung while it was closed".into()))
     }
 }
 
@@ -254,6 +246,7 @@ mod tests {
     use super::*;
     use crate::state_store::conformance;
     use proptest::prelude::*;
+    use std::sync::mpsc;
 
     const CACHE: u64 = 1 << 20;
 

@@ -59,6 +59,17 @@ pub fn block_for(period: Duration) {
     std::thread::sleep(period);
 }
 
+/// Drops `value` on a thread of its own. Returns `false` if that panics or takes longer than `timeout`.
+pub fn is_dropped_within<T: Send + 'static>(value: T, timeout: Duration) -> bool {
+    let (dropped, outcome) = std::sync::mpsc::sync_channel(1);
+    let end = move || {
+        drop(value);
+        dropped.send(()).ok();
+    };
+    // Without a thread, the closure and its value have been dropped here.
+    std::thread::Builder::new().spawn(end).is_err() || outcome.recv_timeout(timeout).is_ok()
+}
+
 impl Blocking {
     /// Runs at most `limit` pieces of work at once, each on a thread of its own.
     /// Further work waits for its turn. The end of the process does not wait for work that has no caller.

@@ -27,7 +27,7 @@ mod watched;
 
 use std::sync::Arc;
 
-pub use blocking::{Blocking, BlockingError, Pace, block_for};
+pub use blocking::{Blocking, BlockingError, Pace, block_for, is_dropped_within};
 pub use boxed::{AnyResult, BoxFuture, Typed};
 pub use buffer_memory::{BufferMemory, enable_huge_pages_for_buffers};
 pub use clock::{Clock, SystemClock};
