@@ -1,9 +1,7 @@
-"""A node's memory follows its work."""
+"""A node gives back the memory and the threads of a burst of work."""
 
 import os
-import re
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
@@ -49,24 +47,3 @@ def test_an_idle_node_returns_the_memory_and_the_threads_of_large_transfers(fold
             return True
 
         wait_for(is_back, 90, "the node is as small as before", 1)
-
-
-@pytest.mark.full
-def test_only_the_buffers_of_large_transfers_get_huge_pages(folder):
-    is_on_request = "[madvise]" in Path("/sys/kernel/mm/transparent_hugepage/enabled").read_text()
-    with Fleet(folder, 1, 3) as fleet:
-        fleet.found(1)
-        fleet.fill(50)
-        process = Path(f"/proc/{fleet.machines[0].process.pid}")
-
-        def resident_kib_with_huge_pages():
-            """The kernel may have no huge page free, so this counts the mappings that ask for them."""
-            mappings = re.findall(
-                r"^Rss: +(\d+).*?^VmFlags:(.*?)$", (process / "smaps").read_text(), re.M | re.S
-            )
-            return sum(int(kib) for kib, flags in mappings if "hg" in flags.split())
-
-        assert resident_kib_with_huge_pages() <= 4096
-        assert fleet.client().put("data", "large", os.urandom(16 * MIB)).status == 200
-        assert (resident_kib_with_huge_pages() > 4096) == is_on_request
-        assert f"THP_enabled:\t{is_on_request:d}" in (process / "status").read_text()

@@ -6,7 +6,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use mucura_runtime::{BoxFuture, BufferMemory};
+use mucura_runtime::{BoxFuture, DIRECT_IO_ALIGN};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
@@ -31,7 +31,7 @@ struct Pool {
 /// units are idle and in use.
 #[derive(Default)]
 struct Usage {
-    idle_memory: BTreeMap<usize, Vec<BufferMemory>>,
+    idle_memory: BTreeMap<usize, Vec<Vec<u8>>>,
     idle_units: usize,
     used_units: usize,
     /// For each size, the fewest idle buffers since the last call of [`BufferPool::free_unused`].
@@ -81,7 +81,8 @@ impl BufferPool {
             let turn = tokio::time::timeout_at(deadline, self.0.units.clone().acquire_many_owned(permits));
             let permit = turn.await.map_err(|_| exhausted())?.map_err(|_| exhausted())?;
             let memory = self.0.take(class);
-            Ok(Buffer { memory, len, class, pool: self.0.clone(), _permit: permit })
+            let start = memory.as_ptr().addr().wrapping_neg() % DIRECT_IO_ALIGN;
+            Ok(Buffer { memory, start, len, class, pool: self.0.clone(), _permit: permit })
         })
     }
 
@@ -129,7 +130,7 @@ impl Pool {
         self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn take(&self, class: usize) -> BufferMemory {
+    fn take(&self, class: usize) -> Vec<u8> {
         let mut usage = self.usage();
         usage.used_units += class;
         if let Some(memory) = usage.idle_memory.get_mut(&class).and_then(Vec::pop) {
@@ -154,10 +155,10 @@ impl Pool {
         }
         drop(usage);
         drop(freed);
-        BufferMemory::zeroed(class * UNIT_BYTES)
+        vec![0; class * UNIT_BYTES + DIRECT_IO_ALIGN]
     }
 
-    fn give_back(&self, class: usize, memory: BufferMemory) {
+    fn give_back(&self, class: usize, memory: Vec<u8>) {
         let mut usage = self.usage();
         usage.used_units -= class;
         usage.idle_units += class;
@@ -168,7 +169,9 @@ impl Pool {
 /// Memory from the pool, with one owner. It goes back to the pool when the
 /// buffer is dropped or, after [`Buffer::freeze`], when the last slice is.
 pub struct Buffer {
-    memory: BufferMemory,
+    memory: Vec<u8>,
+    /// The offset of the first aligned byte in `memory`.
+    start: usize,
     len: usize,
     class: usize,
     pool: Arc<Pool>,
@@ -194,13 +197,13 @@ impl Deref for Buffer {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
-        &self.memory[..self.len]
+        &self.memory[self.start..self.start + self.len]
     }
 }
 
 impl DerefMut for Buffer {
     fn deref_mut(&mut self) -> &mut [u8] {
-        &mut self.memory[..self.len]
+        &mut self.memory[self.start..self.start + self.len]
     }
 }
 
@@ -225,7 +228,6 @@ impl Drop for Buffer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use mucura_runtime::DIRECT_IO_ALIGN;
     use proptest::prelude::*;
     use std::time::Duration;
 

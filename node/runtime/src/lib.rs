@@ -11,7 +11,6 @@
 
 mod blocking;
 mod boxed;
-mod buffer_memory;
 mod clock;
 mod disk;
 mod entropy;
@@ -29,7 +28,6 @@ use std::sync::Arc;
 
 pub use blocking::{Blocking, BlockingError, Pace, block_for, is_dropped_within};
 pub use boxed::{AnyResult, BoxFuture, Typed};
-pub use buffer_memory::{BufferMemory, enable_huge_pages_for_buffers};
 pub use clock::{Clock, SystemClock};
 pub use disk::{
     DIRECT_IO_ALIGN, DirEntry, Disk, File, Inodes, OpenMode, Space, read_exact_at, read_file, replace_file,

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 /// Requests make many small allocations on several threads, which glibc serves more slowly. It is declared here because
-/// the crate of the program is not optimised. It disables huge pages for the process.
+/// the crate of the program is not optimised. Huge pages are off, because one live record would keep 2 MiB resident.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

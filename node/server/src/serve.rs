@@ -58,7 +58,6 @@ pub async fn serve(
             "this processor does not support AVX2, which erasure coding needs: run Mucura on a newer machine"
         );
     }
-    mucura_runtime::enable_huge_pages_for_buffers();
     let mut signals = Signals::listen()?;
     let loaded = tokio::select! {
         loaded = Loaded::read(&settings, &runtime, environment) => loaded?,
