@@ -121,14 +121,6 @@ class Bucket:
         """The size of each current file below a path, in the last listing."""
         return {it.key: it.size for it in self.seen.get(site, ()) if it.is_current and covers(path, it.key)}
 
-    def renamed_onto(self, names):
-        """The former paths that got one of these names, by one rename or by several in a row."""
-        departures = [it for _, it in self.departures]
-        for start, first in enumerate(departures):
-            path = first.old
-            if any((path := later.follow(path)) in names for later in departures[start:]):
-                yield first.old
-
     def facts_of(self, size):
         return self.facts | (self.holdings[size].facts if size in self.holdings else set())
 

@@ -16,6 +16,15 @@ pytestmark = pytest.mark.full
 DEPTH_MAX = 16
 
 
+class LineThatLosesAListing(Interrupter):
+    lost_folder = None
+
+    def note(self, method, head):
+        if method == "PROPFIND" and head.split()[1].rstrip("/").endswith(f"/{self.lost_folder}"):
+            raise ConnectionResetError
+        super().note(method, head)
+
+
 @pytest.fixture
 def relay(ada):
     with Interrupter(ada.demo.described["sync_url"]) as relay:
@@ -134,16 +143,19 @@ def test_after_nested_renames_the_client_misplaces_a_file_that_was_listed_correc
     assert fresh.files() == ada.files() == {"d/b/x": b"new", "d/c/x": b"old"} | UNTOUCHED
 
 
-def test_a_new_local_folder_with_the_name_of_a_renamed_one_changes_no_request(ada, relay, folder):
-    """One computer follows the rename, and uploads its file. The other deletes the old folder instead."""
+def test_a_run_that_is_cut_off_before_it_asks_for_a_renamed_folder_looks_like_one_that_follows(ada, folder):
     sent = []
-    for files in ({"notes/new": b"new"}, {"plans/new": b"new", "notes/other": b"unsent"}):
+    for files in ({}, {"plans/new": b"new", "notes/other": b"unsent"}):
         owner = Desk.new(ada.demo, folder)
         owner.put({"notes/": b""})
-        synchronise(laptop := owner.computer(CURRENT, relay.url))
-        for path, data in files.items():
-            laptop.write(path, data)
-        assert owner.rename("notes/", "plans/").ok
-        sent.append([head[0].replace(owner.name, "") for head in requests_of_run(relay, laptop)])
-        assert laptop.files() == owner.files() == {"plans/new": b"new"} | UNTOUCHED
+        with LineThatLosesAListing(ada.demo.described["sync_url"]) as line:
+            synchronise(laptop := owner.computer(CURRENT, line.url))
+            for path, data in files.items():
+                laptop.write(path, data)
+            assert owner.rename("notes/", "plans/").ok
+            line.lost_folder = "notes"
+            sent.append([head[0].replace(owner.name, "") for head in requests_of_run(line, laptop)])
+            line.lost_folder = None
+            synchronise(laptop)
+        assert b"unsent" not in laptop.files().values()
     assert sent[0] == sent[1]

@@ -8,7 +8,7 @@ import pytest
 
 from harness.desk import UNTOUCHED, Desk, synchronise
 from harness.interrupter import Interrupter
-from harness.sync_client import STABLE
+from harness.sync_client import CURRENT, STABLE
 
 pytestmark = pytest.mark.full
 
@@ -82,6 +82,35 @@ def test_work_is_uploaded_after_its_folder_has_gone(ada, paper, fate):
         assert b"a file" in paper.laptop.files().values()
     else:
         assert paper.work <= set(ada.files().values())
+
+
+@pytest.mark.parametrize("new", ["drawings", "plots", "old/figures"])
+@pytest.mark.parametrize("obstacle", ["a new local folder", "an exclusion"])
+@pytest.mark.parametrize("version", [CURRENT])
+def test_work_is_uploaded_if_the_client_does_not_follow_a_rename(ada, paper, folder, new, obstacle):
+    """The client meets the names in alphabetical order, and takes other steps if the new one comes first."""
+    if obstacle == "an exclusion":
+        (folder / "exclusions").write_text(f"{paper.mount}/{new}/\n")
+        paper.laptop.options = ["--unsyncedfolders", str(folder / "exclusions")]
+    else:
+        paper.laptop.write(f"{paper.mount}/{new}/sketch", b"a sketch")
+        paper.work.add(b"a sketch")
+    assert ada.rename("paper/figures/", f"paper/{new}/").ok
+    run(paper.laptop)
+    synchronise(paper.laptop)
+    assert paper.work <= set(paper.laptop.files().values())
+    assert paper.work | {b"plot"} <= set(ada.files().values())
+
+
+@pytest.mark.parametrize("new", ["drawings", "plots", "old/figures"])
+def test_a_client_that_follows_a_rename_keeps_no_old_folder_and_can_take_the_rename_back(ada, paper, new):
+    assert ada.rename("paper/figures/", f"paper/{new}/").ok
+    synchronise(paper.laptop)
+    assert not (paper.laptop.folder / paper.mount / "figures").exists()
+    paper.laptop.rename(f"{paper.mount}/{new}", f"{paper.mount}/figures")
+    synchronise(paper.laptop, paper.laptop)
+    work = {"paper/figures/mass.py": b"an edit", "paper/figures/width.py": b"a new file"}
+    assert ada.files() == PAPER | UNTOUCHED | work
 
 
 def test_work_survives_in_a_folder_that_is_renamed_just_after_it_was_dragged_into_a_share(ada, paper):

@@ -10,6 +10,7 @@ mod entries;
 mod listing;
 mod location;
 mod protocol;
+mod rename_checks;
 mod writes;
 
 use futures_util::future::BoxFuture;
@@ -135,7 +136,7 @@ async fn perform(
         .await?;
     match verb {
         Verb::Dav(DavMethod::Propfind) => {
-            Box::pin(listing::find(files.s3(), &call, location, payload, activity)).await
+            Box::pin(listing::find(files.s3(), &mut call, location, payload, activity)).await
         }
         _ => Box::pin(writes::perform(files, &call, verb, location, payload)).await,
     }

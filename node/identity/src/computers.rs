@@ -8,10 +8,11 @@ pub mod choices;
 pub mod deletions;
 mod offers;
 pub mod recovery;
+pub mod renames;
 
 use std::collections::BTreeSet;
 
-use mucura_metadata::accounts::computer::{Computer, OutdatedIds, ScopedDeletions};
+use mucura_metadata::accounts::computer::{Computer, OutdatedIds, RenameChecks, ScopedDeletions};
 use mucura_metadata::accounts::{Entry, Kind, Value, entries_by_prefix};
 use mucura_metadata::folders::{EMPTY_FOLDER_MS, LocalCopy};
 use mucura_metadata::format_version;
@@ -57,6 +58,8 @@ pub struct Tree {
     /// `None` for the root key, and below [`FORMAT_VERSION`].
     pub computer: Option<Computer>,
     pub deletions: ScopedDeletions,
+    /// Empty for a network drive.
+    pub renames: RenameChecks,
     offers: Offers,
     /// The entries that differ from the stored ones, with their names.
     unsaved: Vec<(String, Value)>,
@@ -125,15 +128,28 @@ pub fn tree(
     with_shared: bool,
 ) -> Result<Tree, AccountError> {
     let Mounts { fingerprint, personal, shared } = mounts::read(accounts, caller, with_shared)?;
-    let (entry, (hidden, closed, deletions, offers, unsaved)) =
+    let (entry, (hidden, closed, deletions, renames, offers, unsaved)) =
         (entry_of(accounts, caller)?, Default::default());
-    let mut tree =
-        Tree { fingerprint, personal, shared, hidden, closed, computer: None, deletions, offers, unsaved };
+    let mut tree = Tree {
+        fingerprint,
+        personal,
+        shared,
+        hidden,
+        closed,
+        computer: None,
+        deletions,
+        renames,
+        offers,
+        unsaved,
+    };
     match entry {
         Some((access_key, computer)) => {
             if with_shared {
                 tree.apply_offers(accounts, (caller, access_key), &computer, client)?;
                 deletions::apply(accounts, (caller.user, access_key), &mut tree)?;
+            }
+            if client.keeps_copies() {
+                tree.renames = renames::stored(accounts, caller.user, access_key)?;
             }
             tree.apply_computer(accounts, (caller, access_key), computer, client)?;
         }
@@ -147,8 +163,11 @@ pub fn tree(
                 client: caller.client_id(),
                 since: mount.since,
                 top_depth: mount.prefix.matches('/').count(),
-                outdated: of_bucket.map(|it| (it.moved, it.listed.unwrap_or(Timestamp(u64::MAX)))).collect(),
+                unfollowed: of_bucket
+                    .map(|it| (it.moved, it.listed.unwrap_or(Timestamp(u64::MAX))))
+                    .collect(),
             });
+            renames::apply(&tree.renames, mount);
         }
     }
     Ok(tree)
@@ -252,7 +271,7 @@ pub fn note_new_ids(plan: &mut Plan<'_>, caller: &Principal, bucket: BucketId) -
 /// Whether this is the entry of a computer whose key is gone. Those of an unfinished login expire by themselves.
 pub(crate) fn is_of_removed_key(accounts: &Accounts<'_>, entry: &Entry) -> Result<bool, AccountError> {
     let access_key = match entry.id.kind {
-        Kind::Computer | Kind::ComputerDeletions => entry.id.name.as_str(),
+        Kind::Computer | Kind::ComputerDeletions | Kind::ComputerRenames => entry.id.name.as_str(),
         Kind::ComputerMount if entry.record.keep_until.is_none() => {
             entry.id.name.rsplit_once(' ').unwrap_or_default().0
         }

@@ -28,5 +28,5 @@ pub use record::{DEPTH_MAX, Folder, FolderId, FolderRecord, folder, folders_of};
 pub use removals::LocalCopy;
 pub(crate) use removals::{Removal, hide, note_kept_source};
 pub(crate) use subfolders::may_be_known;
-pub use subfolders::{Subfolders, existing_folder, subfolders, visible_folder};
+pub use subfolders::{RenamedFolder, Subfolders, existing_folder, renamed_at, subfolders, visible_folder};
 pub(crate) use update::account_for;

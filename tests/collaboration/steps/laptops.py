@@ -31,8 +31,6 @@ class Laptop(Computer):
         # The sizes of the contents that no site has, and of those that its user has renamed.
         self.unsent, self.renamed = set(), set()
         self.synced_folders = set()
-        # The folders that it had after its last run without errors.
-        self.uploaded_folders = set()
         # What its user has done since the last complete run.
         self.facts = set()
 
@@ -225,10 +223,6 @@ def sync(world, laptop):
         name for name, size in before.items() if size in laptop.unsent and laptop.has_lost_folder(name)
     ]
     status, changes = None, []
-    new_folders = {
-        f"{it.relative_to(laptop.folder)}/" for it in laptop.folder.glob("**")
-    } - laptop.uploaded_folders
-    collided = [it for bucket in world.buckets_at(site) for it in bucket.renamed_onto(new_folders)]
     with ExitStack() as stack:
         for bucket in world.buckets_at(site):
             changes.append(stack.enter_context(changing_files(world, site, bucket, "sync")))
@@ -247,15 +241,13 @@ def sync(world, laptop):
             # The client may send a rename as a deletion, and an upload that fails or meets a conflict.
             if size in laptop.renamed and size in laptop.sizes().values():
                 bucket.holdings[size].remove()
-    _check_unsent_work(world, laptop, before, (orphans, collided), facts)
+    _check_unsent_work(world, laptop, before, orphans, facts)
     laptop.synced_folders = {f"{it.relative_to(laptop.folder)}/" for it in laptop.folder.glob("**")}
     ensure(status == 0, f"the client exits with {status}")
-    laptop.uploaded_folders = laptop.synced_folders
     laptop.facts.clear()
 
 
-def _check_unsent_work(world, laptop, before, at_risk, facts):
-    orphans, collided = at_risk
+def _check_unsent_work(world, laptop, before, orphans, facts):
     lost = laptop.unsent - set(laptop.sizes().values())
     laptop.unsent -= lost
     for name, size in before.items():
@@ -265,8 +257,6 @@ def _check_unsent_work(world, laptop, before, at_risk, facts):
                 more.add("its entry of Shared is gone")
             elif not (laptop.folder / name).parent.exists() or name in orphans:
                 more.add("its folder is gone")
-            if any(covers(folder, name) for folder in collided):
-                more.add("its folder got the name of a new local one")
             text = f"{laptop} has lost {name} ({size} bytes), which no site has"
             world.report(Violation("unsent-lost", size, text, facts | more | laptop.site.facts))
 

@@ -15,8 +15,8 @@ use mucura_s3_wire::dav::sync::is_sync_client;
 use mucura_s3_wire::request::OperationName;
 use mucura_types::Timestamp;
 
-use super::activity;
 use super::location::{Location, denied, path_in};
+use super::{activity, rename_checks};
 
 /// How many pages of a folder are searched for the files of other users.
 const COUNTED_PAGES_MAX: usize = 10;
@@ -107,16 +107,20 @@ async fn files_of_others(
 }
 
 /// Stops showing a folder to the computer that has just removed it. If a key may serve several computers, the others
-/// still need the folder, unless it had no files any more.
+/// still need the folder, unless it had no files any more, or they can follow its rename.
 pub(super) async fn hide_removed(call: &Call<'_>, location: &Location, mount: &Mount, path: &Path) {
     let Some((copy, folder)) = mount.copy.as_ref().zip(path.listed.as_ref()) else { return };
     let is_alone = call.principal().is_some_and(Principal::is_of_one_computer);
-    if location.tree.computer.is_none() || !(is_alone || folder.is_emptied) {
+    if location.tree.computer.is_none() {
         return;
     }
     let hide = async {
         let call = call.refreshed(BodyFacts::None).await?;
-        if path_in(&call, mount, &path.key).await?.listed.is_some() {
+        let should_hide = match path_in(&call, mount, &path.key).await?.listed {
+            Some(_) => is_alone || folder.is_emptied,
+            None => rename_checks::renamed_at(&call, &location.tree, mount, path).await?.is_some(),
+        };
+        if should_hide {
             let hide =
                 HideFolder { bucket: mount.bucket.id, path: path.key.clone().into(), client: copy.client };
             call.store().hide_folder(hide, call.deadline()).await?;

@@ -46,6 +46,14 @@ pub(super) fn closed_mount(call: &Call<'_>, mount: &ClosedMount, href: String) -
     )
 }
 
+/// Takes the permission to read away from an entry.
+pub(super) fn unreadable(mut entry: Entry) -> Entry {
+    for (_, _, letters) in entry.others.iter_mut().filter(|(_, name, _)| *name == "permissions") {
+        letters.retain(|letter| letter != 'G');
+    }
+    entry
+}
+
 /// The size of those mounts in `Shared/` whose sums the caller may know.
 pub(super) async fn shared_bytes(call: &Call<'_>, tree: &Tree) -> Result<u64, Failure> {
     let mut sum = 0_u64;

@@ -1,5 +1,6 @@
 //! The method PROPFIND on the tree.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use bytes::Bytes;
@@ -21,9 +22,10 @@ use mucura_store::ObjectInfo;
 use mucura_types::Timestamp;
 
 use super::activity::{self, Activity};
-use super::entries::{Describer, above_mounts, closed_mount, folder_facts, shared_bytes};
+use super::entries::{Describer, above_mounts, closed_mount, folder_facts, shared_bytes, unreadable};
 use super::location::{Location, clashes_with_shared, denied};
 use super::protocol::not_ready;
+use super::rename_checks;
 use crate::endpoint::read_body;
 use crate::propfind::{PAGE_ENTRIES, streamed, whole};
 
@@ -34,21 +36,22 @@ const DISCOVERY_MS: u64 = 120_000;
 
 pub(super) async fn find(
     s3: &S3,
-    call: &Call<'_>,
-    location: Location,
+    call: &mut Call<'_>,
+    mut location: Location,
     payload: &mut Payload,
     activity: &mut Activity,
 ) -> Result<Answer, Failure> {
     let (depth, request) = (Depth::of(&call.facts.head)?, Propfind::parse(&read_body(call, payload).await?)?);
-    let Location { tree, name, href, .. } = &location;
     // The client asks for the fingerprint only at the top of its folder.
     if depth == Depth::Children
         && request.names("data-fingerprint")
         && is_sync_client(call.facts.head.headers)
     {
         activity.begins_run = true;
-        activity::begin_run(call, tree).await;
+        Box::pin(rename_checks::begin_run(call, &mut location)).await?;
+        activity::begin_run(call, &location.tree).await;
     }
+    let (call, Location { tree, name, href, .. }) = (&*call, &location);
     let Some((mount, path)) = &location.stored else {
         location.is_fixed().then_some(()).ok_or(ErrorCode::NoSuchKey)?;
         let itself = above_mounts(call, tree, href.clone(), name.is_empty());
@@ -56,6 +59,9 @@ pub(super) async fn find(
     };
     if !mount.is_ready {
         return Ok(not_ready());
+    }
+    if depth == Depth::Children && path.listed.is_none() {
+        Box::pin(rename_checks::refuse_if_offered(call, tree, mount, path)).await?;
     }
     let resource = path.find(call).await?;
     // The poll of a sync client needs no permissions, locks or sizes.
@@ -102,6 +108,10 @@ pub(super) async fn find(
         )
         .into());
     }
+    let offered = Box::pin(rename_checks::offer(call, tree, folders.renamed)).await?;
+    let (old_names, mut folders) = (offered.iter().map(|(path, _)| path.clone()).collect(), folders.visible);
+    folders.extend(offered);
+    folders.sort_by(|(one, _), (other, _)| one.cmp(other));
     let listing = Listing {
         caller: Caller::of(s3, call),
         describer,
@@ -110,7 +120,8 @@ pub(super) async fn find(
         is_root: name.is_empty(),
         request: request.clone(),
         escapes_any_case: clashes_with_shared(call, tree, &SHARED.to_lowercase()),
-        folders: folders.visible,
+        folders,
+        old_names,
     };
     let pages = stream::try_unfold((listing, Some(Position::Folder(0))), |(listing, position)| async move {
         let Some(position) = position else { return Ok::<_, S3Error>(None) };
@@ -208,6 +219,8 @@ struct Listing {
     escapes_any_case: bool,
     request: Propfind,
     folders: Vec<(Bytes, Folder)>,
+    /// Those of `folders` that are listed only to check their renames.
+    old_names: BTreeSet<Bytes>,
 }
 
 impl Listing {
@@ -249,10 +262,11 @@ impl Listing {
     fn folder_entries(&self, call: &Call<'_>, first: usize) -> Result<String, Failure> {
         let mut xml = String::new();
         for (key, folder) in self.folders.iter().skip(first).take(PAGE_ENTRIES) {
-            let key = text(key);
+            let (is_old_name, key) = (self.old_names.contains(key), text(key));
             if let Some(href) = self.href_of(&key, false) {
                 let facts = folder_facts(call, &self.describer.mount, &key, Some(*folder));
-                xml += &self.describer.folder(call, href, &key, facts)?.to_xml(&self.request);
+                let entry = self.describer.folder(call, href, &key, facts)?;
+                xml += &if is_old_name { unreadable(entry) } else { entry }.to_xml(&self.request);
             }
         }
         Ok(xml)

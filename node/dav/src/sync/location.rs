@@ -20,6 +20,8 @@ const SAVES_MAX: usize = 8;
 
 pub(super) struct Location {
     pub(super) tree: Tree,
+    /// The path of the tree's root in the URL.
+    pub(super) root: String,
     /// The path in the tree, without a slash at either end.
     pub(super) name: String,
     /// The path in the URL, with a slash at its end if it is a folder.
@@ -150,6 +152,7 @@ impl Location {
         let needs_slash = !name.is_empty() && stored.as_ref().is_none_or(|(_, path)| path.is_folder());
         Ok(Self {
             tree,
+            root: root.to_owned(),
             name: name.to_owned(),
             href: format!("{root}{name}{}", if needs_slash { "/" } else { "" }),
             stored,

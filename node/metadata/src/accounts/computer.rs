@@ -62,6 +62,24 @@ pub struct OutdatedIds {
     pub listed: Option<Timestamp>,
 }
 
+/// How far a desktop client has been asked whether it follows the renames of folders. All times are those of renames.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RenameChecks {
+    /// Later renames are offered for a check.
+    pub checked_through: Timestamp,
+    pub offered_through: Timestamp,
+    /// The newest comes first.
+    pub unfollowed: Vec<UnfollowedRenames>,
+}
+
+/// A period that begins and ends with a rename which the computer has not followed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnfollowedRenames {
+    pub bucket: BucketId,
+    pub first: Timestamp,
+    pub last: Timestamp,
+}
+
 /// An entry of `Shared/` as it was last offered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OfferedMount {

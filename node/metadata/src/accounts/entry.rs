@@ -135,6 +135,8 @@ kinds! {
     History = 47, Local, false;
     /// Named like its link. The entry's secret is the link's secret, which its maker may ask for again.
     LinkSecret = 48, Local, false;
+    /// Named by the access key.
+    ComputerRenames = 49, Local, false;
 }
 
 impl Kind {

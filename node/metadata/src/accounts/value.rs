@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use mucura_types::{BucketId, GroupRole, ScopePart, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::computer::{Computer, Deletions, OfferedMount, ScopedDeletions};
+use super::computer::{Computer, Deletions, OfferedMount, RenameChecks, ScopedDeletions};
 use super::entry::Kind;
 use super::history::History;
 use crate::shares::Anchor;
@@ -96,6 +96,7 @@ pub enum Value {
     DisabledPlainKey,
     History(History),
     LinkSecret,
+    ComputerRenames(Box<RenameChecks>),
 }
 
 impl Value {
@@ -149,6 +150,7 @@ impl Value {
             Self::LapseWarning(_) => Kind::LapseWarning,
             Self::History(_) => Kind::History,
             Self::LinkSecret => Kind::LinkSecret,
+            Self::ComputerRenames(_) => Kind::ComputerRenames,
         }
     }
 }

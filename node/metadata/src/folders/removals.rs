@@ -48,8 +48,8 @@ pub struct LocalCopy {
     pub since: Timestamp,
     /// The depth of the tree's top folder in its bucket.
     pub top_depth: usize,
-    /// The periods in which it had outdated ids, and so could not follow a rename.
-    pub outdated: Vec<(Timestamp, Timestamp)>,
+    /// The periods whose renames it cannot follow, for example because it had outdated ids.
+    pub unfollowed: Vec<(Timestamp, Timestamp)>,
 }
 
 pub(super) fn removal_key(bucket: BucketId, path: &[u8]) -> Vec<u8> {
@@ -73,19 +73,31 @@ impl Removal {
 
     /// Whether this removal of a folder at `depth` hides a record from a computer, or with `None` from other clients.
     pub(super) fn hides(&self, depth: usize, record: &FolderRecord, copy: Option<&LocalCopy>) -> bool {
-        let follows = |copy: &LocalCopy, rename: Renaming| {
-            copy.top_depth + usize::from(rename.levels_up) <= depth
-                && !copy.outdated.iter().any(|(first, last)| (*first..=*last).contains(&self.at))
-        };
-        let is_unneeded = |copy: &LocalCopy| {
-            self.at < copy.since
-                || depth
-                    .checked_sub(copy.top_depth)
-                    .is_some_and(|levels| self.foreign_levels >> levels & 1 == 1)
-                || self.hidden_from.contains(&copy.client)
-                || self.rename.is_some_and(|rename| follows(copy, rename))
-        };
+        let is_unneeded = |copy| self.is_unknown_to(depth, copy) || self.is_followed_by(depth, copy);
         self.applies_to(record) && copy.is_none_or(is_unneeded)
+    }
+
+    /// The time of this rename, if it hides the record only because the computer is expected to follow it.
+    pub(super) fn followed_at(
+        &self,
+        depth: usize,
+        record: &FolderRecord,
+        copy: &LocalCopy,
+    ) -> Option<Timestamp> {
+        (self.applies_to(record) && !self.is_unknown_to(depth, copy) && self.is_followed_by(depth, copy))
+            .then_some(self.at)
+    }
+
+    /// Whether the computer has never had the folder, or has removed it.
+    fn is_unknown_to(&self, depth: usize, copy: &LocalCopy) -> bool {
+        self.at < copy.since
+            || depth.checked_sub(copy.top_depth).is_some_and(|levels| self.foreign_levels >> levels & 1 == 1)
+            || self.hidden_from.contains(&copy.client)
+    }
+
+    fn is_followed_by(&self, depth: usize, copy: &LocalCopy) -> bool {
+        self.rename.is_some_and(|rename| copy.top_depth + usize::from(rename.levels_up) <= depth)
+            && !copy.unfollowed.iter().any(|(first, last)| (*first..=*last).contains(&self.at))
     }
 
     /// When the folder was moved into another parent, if it was.

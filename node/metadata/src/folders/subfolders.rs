@@ -55,11 +55,47 @@ fn is_hidden(
             && query::current_version(view, bucket, name)?.is_some()))
 }
 
+/// When this folder was renamed, if it is hidden only because the computer is expected to follow that rename.
+pub fn renamed_at(
+    view: &dyn View,
+    bucket: BucketId,
+    path: &[u8],
+    copy: &LocalCopy,
+) -> Found<Option<Timestamp>> {
+    let Some(Folder { record, .. }) = folder(view, bucket, path)? else { return Ok(None) };
+    followed_rename(view, (bucket, path), &record, &removals_along(view, bucket, path)?, copy)
+}
+
+/// As [`renamed_at`], given the removals along the path. A folder that has given its name to a file does not count.
+fn followed_rename(
+    view: &dyn View,
+    (bucket, path): (BucketId, &[u8]),
+    record: &FolderRecord,
+    removals: &[(usize, Removal)],
+    copy: &LocalCopy,
+) -> Found<Option<Timestamp>> {
+    let Some(((depth, own), above)) = removals.split_last() else { return Ok(None) };
+    let Some(at) = own.followed_at(*depth, record, copy) else { return Ok(None) };
+    let is_only_reason = *depth == depth_of(path)
+        && !above.iter().any(|(depth, removal)| removal.hides(*depth, record, Some(copy)))
+        && query::current_version(view, bucket, path.strip_suffix(b"/").unwrap_or(path))?.is_none();
+    Ok(is_only_reason.then_some(at))
+}
+
+/// The old name of a renamed folder.
+pub struct RenamedFolder {
+    pub path: Bytes,
+    pub folder: Folder,
+    pub at: Timestamp,
+}
+
 pub struct Subfolders {
     /// In the order of their paths.
     pub visible: Vec<(Bytes, Folder)>,
     /// When the last of the others was moved into another folder.
     pub last_moved_out: Option<Timestamp>,
+    /// The others for which [`renamed_at`] gives a time.
+    pub renamed: Vec<RenamedFolder>,
 }
 
 /// `None` if more than `max` are visible. The bucket's first count must be complete.
@@ -70,6 +106,7 @@ pub fn subfolders(
     max: usize,
 ) -> Found<Option<Subfolders>> {
     let (mut found, mut last_moved_out, depth) = (Vec::new(), None, depth_of(path) + 1);
+    let mut renamed = Vec::new();
     if depth <= DEPTH_MAX.into() {
         let (mut empty, mut removals) = (Vec::new(), removals_along(view, bucket, path)?);
         each(view, all(&key_at(bucket, depth, path)), |row, value| {
@@ -86,6 +123,11 @@ pub fn subfolders(
             if is_hidden(view, (bucket, &path), &folder.record, &removals, copy)? {
                 last_moved_out =
                     removals.get(above).and_then(|(_, own)| own.left_parent()).max(last_moved_out);
+                if let Some(copy) = copy
+                    && let Some(at) = followed_rename(view, (bucket, &path), &folder.record, &removals, copy)?
+                {
+                    renamed.push(RenamedFolder { path, folder, at });
+                }
             } else {
                 found.push((path, folder));
             }
@@ -101,5 +143,5 @@ pub fn subfolders(
             next = page.truncated.then_some(page.last);
         }
     }
-    Ok((found.len() <= max).then_some(Subfolders { visible: found, last_moved_out }))
+    Ok((found.len() <= max).then_some(Subfolders { visible: found, last_moved_out, renamed }))
 }

@@ -52,6 +52,14 @@ pub fn is_sync_client(headers: &HeaderMap) -> bool {
     ClientKind::of(headers) == ClientKind::Desktop
 }
 
+/// The major, minor and patch version of the desktop sync client. A suffix such as `-1` or `daily` is ignored.
+pub fn client_version(headers: &HeaderMap) -> Option<[u32; 3]> {
+    let agent = String::from_utf8_lossy(headers.get(header::USER_AGENT)?.as_bytes());
+    let mut numbers = agent.split_once("mirall/")?.1.split(|letter: char| !letter.is_ascii_digit());
+    let mut next = || numbers.next()?.parse().ok();
+    Some([next()?, next()?, next()?])
+}
+
 /// What a URL of the sync endpoint names. The user in the URL is ignored, as each caller has only one tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SyncUrl {

@@ -11,7 +11,7 @@ use mucura_metadata::{
     VersionPage, VersionQuery, VersionRecord,
 };
 use mucura_store::{Fresh, ObjectInfo, StoreError, Subfolders};
-use mucura_types::WriteId;
+use mucura_types::{Timestamp, WriteId};
 
 use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
@@ -74,6 +74,16 @@ impl Granted<Bucket> {
         copy: Option<LocalCopy>,
     ) -> Result<Option<Folder>, StoreError> {
         fresh.visible_folder((self.record.id, path), copy).await
+    }
+
+    /// When the granted folder was renamed, if this computer is expected to follow that rename.
+    pub async fn renamed_at(
+        &self,
+        fresh: &Fresh,
+        path: &str,
+        copy: LocalCopy,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        fresh.folder_renamed_at((self.record.id, path), copy).await
     }
 
     /// The subfolders that this client sees in the granted folder, unless there are more than `max`.

@@ -47,6 +47,7 @@ mod sync_computers;
 mod sync_deletions;
 mod sync_login;
 mod sync_phones;
+mod sync_rename_checks;
 mod sync_sites;
 mod sync_tree;
 mod sync_uploads;

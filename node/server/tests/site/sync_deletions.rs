@@ -7,10 +7,10 @@ use crate::harness::{Site, Tree, User};
 use crate::sync_computers::{change, computer};
 use crate::sync_tree::person;
 
-const PLOTS: &str = "/Shared/plots%20(alice)";
+pub(crate) const PLOTS: &str = "/Shared/plots%20(alice)";
 
 /// Alice shares a folder with these files with Bob, whose computer has listed it.
-async fn shared(site: &Site, names: impl IntoIterator<Item = String>) -> [(User, Tree); 2] {
+pub(crate) async fn shared(site: &Site, names: impl IntoIterator<Item = String>) -> [(User, Tree); 2] {
     let ((alice, own), (bob, tree)) = (person(site, "alice").await, person(site, "bob").await);
     join_all(
         names.into_iter().map(async |name| alice.client.put(&format!("/user-alice/plots/{name}"), "x").await),

@@ -1,6 +1,6 @@
 //! Reads and changes what sync clients and network drives need: folders, locks, modification times and chunked uploads.
 
-use mucura_metadata::folders::{self, Folder, LocalCopy, subfolders, visible_folder};
+use mucura_metadata::folders::{self, Folder, LocalCopy, renamed_at, subfolders, visible_folder};
 use mucura_metadata::rename::intents;
 use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
@@ -153,6 +153,16 @@ impl Fresh {
     ) -> Result<Option<Folder>, StoreError> {
         let path = path.to_owned();
         self.read(move |view| visible_folder(view, bucket, path.as_bytes(), copy.as_ref())).await
+    }
+
+    /// When a folder was renamed, if this computer is expected to follow that rename.
+    pub async fn folder_renamed_at(
+        &self,
+        (bucket, path): (BucketId, &str),
+        copy: LocalCopy,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        let path = path.to_owned();
+        self.read(move |view| renamed_at(view, bucket, path.as_bytes(), &copy)).await
     }
 
     /// Whether a folder rename is moving keys into or out of this folder's tree.

@@ -79,8 +79,12 @@ impl Tree {
         entries
     }
 
+    /// Leaves out the folders that are not readable, as the client does.
     pub(crate) async fn names(&self, path: &str) -> Vec<String> {
-        self.entries(path).await.iter().map(|entry| entry.rsplit_once(' ').unwrap().0.to_owned()).collect()
+        let entries = self.entries(path).await;
+        let all = entries.iter().map(|entry| entry.rsplit_once(' ').unwrap());
+        let kept = all.filter(|(name, letters)| !name.ends_with('/') || letters.contains('G'));
+        kept.map(|(name, _)| name.to_owned()).collect()
     }
 
     /// Overwrites a file on the condition that it is unchanged.
