@@ -12,6 +12,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use crate::share_model::{HARD_HISTORIES, World, play};
+use crate::share_sites::pairs;
 
 const SHARED: &str = "0 put a/x; 0 share a/; settle";
 const NETWORK: &str = "[012] ((accounts|path|change|change|feed|feed) [012]|(change|feed|feed) [012]|work)";
@@ -306,6 +307,26 @@ fn a_departure_that_was_dropped_early_still_suspends_a_share_that_was_not_compar
     world.play("0 rename a/ b/; 0 delete c/; 0 delete c/; 0 put a/y; 1 feed 0; settle").unwrap();
     assert!(!world.sites.all[1].rows.keys().any(|key| key[0] == 0xa2 && key[9..].starts_with(b"a/")));
     assert_eq!(world.sites.share(1).suspension(), Some(Suspension::Departed));
+}
+
+#[test]
+fn a_repeated_departure_of_a_file_replaces_the_earlier_one_and_suspends_the_same_shares() {
+    let mut world = play(Versioning::Never, "0 put a/x; 0 share a/").unwrap();
+    world.sites.resume(1, "a/x").unwrap();
+    for (site, path) in [(0, "a/x"), (2, "a/x"), (0, "a/y"), (0, "b/")].repeat(3) {
+        world.sites.empty(site, path);
+        world.sites.vacate(site, path);
+    }
+    for (to, from) in pairs().chain(pairs()) {
+        world.sites.take_feed(to, from, usize::MAX);
+        world.sites.take_accounts(to, from);
+    }
+    for (number, site) in world.sites.all.iter().enumerate() {
+        let stored =
+            |path: &[u8]| site.rows.keys().filter(|key| key[0] == 0xa2 && key[9..].starts_with(path)).count();
+        assert_eq!([stored(b"a/x"), stored(b"a/y"), stored(b"b/")], [2, 1, 3]);
+        assert_eq!(world.sites.share(number).suspension(), Some(Suspension::Departed));
+    }
 }
 
 #[test]

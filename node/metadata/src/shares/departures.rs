@@ -29,6 +29,8 @@ const DEPARTURES_MAX: u64 = 100_000;
 const RETENTION_MS: u64 = 7 * 86_400_000;
 /// The most departures of files, and of folders, that one command removes.
 const TRIMMED_MAX: usize = 1000;
+/// How many stored departures of a file are searched for one that a new departure repeats.
+const COMPARED_MAX: usize = 16;
 
 /// A person has renamed or deleted a file or folder. Deletions through S3 are no departures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -178,6 +180,7 @@ pub(super) fn add(
     match get::<StoredDeparture>(rows, &key)? {
         Some(known) if known.departure.dot >= departure.dot => return Ok(false),
         Some(known) => rows.delete(log.key(bucket.id, known.position)),
+        None if log == Log::Files => remove_repeated(bucket.id, &departure, rows)?,
         None => {}
     }
     rows.put(key.clone(), &StoredDeparture { departure, position });
@@ -186,6 +189,22 @@ pub(super) fn add(
         drop_oldest(bucket, stamps, rows)?;
     }
     Ok(true)
+}
+
+/// Removes the earlier departures by which the same site did the same to a file, as an editor does at each save. A share
+/// that has missed one of them has missed the new one too. Those of folders must stay, because restores retrace them.
+fn remove_repeated(bucket: BucketId, new: &Departure, rows: &Overlay<'_>) -> Found<()> {
+    let at_path: Vec<((), StoredDeparture)> =
+        records(rows, all(&keys::departures_at(bucket, &new.path)), COMPARED_MAX, |_| Some(()))?;
+    let is_repeated = |old: &Departure| {
+        (old.dot.site, &old.path, &old.kind) == (new.dot.site, &new.path, &new.kind)
+            && old.dot.sequence < new.dot.sequence
+            && old.at <= new.at
+    };
+    at_path
+        .iter()
+        .filter(|(_, it)| is_repeated(&it.departure))
+        .try_for_each(|(_, it)| remove(bucket, it, rows))
 }
 
 fn count(bucket: BucketId, change: i64, rows: &Overlay<'_>) -> Found<u64> {
