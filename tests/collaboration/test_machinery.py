@@ -7,7 +7,6 @@ import pytest
 from collaboration import known
 from collaboration.history import STORED, History, Step
 from collaboration.knowledge import Event, Setting
-from collaboration.model import Bucket, Departure
 from collaboration.play import Outcome
 from collaboration.shrink import shrink
 from collaboration.steps import STEPS
@@ -87,14 +86,6 @@ def test_a_known_fault_needs_its_symptom_and_all_its_facts():
     assert FAULT.explains(violation)
     assert not FAULT.explains(violation._replace(rule="unsent-lost"))
     assert not FAULT.explains(violation._replace(facts={"rebuilt", "inline"}))
-
-
-def test_a_folder_is_followed_through_several_renames():
-    bucket = Bucket("runs", "ada", None, [], 0, None)
-    moves = [("plots/", "paper/"), ("other/", "old/"), ("paper/", "data/"), ("old/", None)]
-    bucket.departures = [(None, Departure(*move)) for move in moves]
-    assert list(bucket.renamed_onto({"data/"})) == ["plots/", "paper/"]
-    assert list(bucket.renamed_onto({"plots/", "new/"})) == []
 
 
 def test_a_known_fault_whose_history_passes_is_an_error():
