@@ -113,6 +113,24 @@ def test_a_client_that_follows_a_rename_keeps_no_old_folder_and_can_take_the_ren
     assert ada.files() == PAPER | UNTOUCHED | work
 
 
+@pytest.mark.parametrize("fate", ["moved", "deleted"])
+def test_a_share_follows_a_move_into_a_folder_that_has_the_old_name_of_another(ada, folder, version, fate):
+    bo, laptop = Desk.new(ada.demo, folder, "bo"), ada.own_computer(version)
+    ada.put({"report/text": b"text"})
+    ada.share("report", bo)
+    synchronise(laptop)
+    ada.put({"new/plot": b"plot"})
+    assert ada.rename("new/", "plots/").ok
+    if fate == "moved":
+        laptop.rename("report", "new/report")
+    else:
+        laptop.remove("report")
+    synchronise(laptop, laptop)
+    moved = {"new/report/text": b"text"} if fate == "moved" else {}
+    assert laptop.files() == ada.files() == {"plots/plot": b"plot"} | moved | UNTOUCHED
+    assert {key: ada.get(key, bo.job) for key in moved} == moved
+
+
 def test_work_survives_in_a_folder_that_is_renamed_just_after_it_was_dragged_into_a_share(ada, paper):
     laptop = paper.laptop
     laptop.write("mine/sub/a", b"a")

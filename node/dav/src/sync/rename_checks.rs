@@ -9,9 +9,12 @@ use bytes::Bytes;
 use mucura_files::Path;
 use mucura_identity::computers::{Tree, renames};
 use mucura_identity::mounts::Mount;
+use mucura_identity::shares;
 use mucura_metadata::folders::{Folder, RenamedFolder};
-use mucura_s3::front_end::{Call, Failure};
+use mucura_metadata::shares::covers;
+use mucura_s3::front_end::{Call, Failure, Step};
 use mucura_s3_wire::dav::sync::client_version;
+use mucura_s3_wire::request::OperationName;
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_types::Timestamp;
 
@@ -81,4 +84,27 @@ pub(super) async fn refuse_if_offered(
     activity::change(call, move |plan, caller| renames::note_unfollowed(plan, caller, rename)).await?;
     let message = "This folder was renamed at the site. The next synchronisation uploads your changes under its old name.";
     Err(S3Error::with_message(ErrorCode::NoSuchKey, message).into())
+}
+
+/// Postpones a deletion that would end a share, if this run was offered an old name. The client ignores a new local folder
+/// of that name, and so takes a move into it for a deletion. After a 423 it begins another run at once, which sends the move.
+pub(super) async fn postpone_deletion_of_shares(
+    call: &Call<'_>,
+    tree: &Tree,
+    mount: &Mount,
+    path: &Path,
+) -> Result<(), Failure> {
+    if !can_check(call, tree) || tree.renames.offered_through <= tree.renames.checked_through {
+        return Ok(());
+    }
+    Step::new(call, OperationName::DeleteObject, &path.bucket, &path.key).authorise().await?;
+    let owner = mount.bucket.owner;
+    let known = call.fresh.read_accounts(move |accounts| shares::of_owner(accounts, owner)).await?;
+    let mut shares = known.iter().map(|known| &known.share).filter(|share| share.bucket == mount.bucket.id);
+    if shares.any(|share| covers(path.key.as_bytes(), share.path.as_bytes())) {
+        let message =
+            "A folder was renamed at the site. The next synchronisation deletes or moves this shared item.";
+        return Err(S3Error::with_message(ErrorCode::Locked, message).into());
+    }
+    Ok(())
 }

@@ -14,7 +14,7 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 
 use super::entries::mounted_file_id;
 use super::location::{Location, denied, not_a_mount, path_in};
-use super::{Verb, activity, deletions};
+use super::{Verb, activity, deletions, rename_checks};
 use crate::endpoint::Endpoint;
 use crate::{change, conditions, locks, object, proppatch};
 
@@ -83,6 +83,7 @@ async fn delete(
     payload: &mut Payload,
 ) -> Result<Answer, Failure> {
     let (mount, path) = (location.changeable()?.0, deletions::as_known(call, location).await?);
+    Box::pin(rename_checks::postpone_deletion_of_shares(call, &location.tree, mount, &path)).await?;
     Box::pin(deletions::check(call, location, &path)).await?;
     let answer = on_object(files, call, OperationName::DeleteObject, &path, payload).await?;
     deletions::hide_removed(call, location, mount, &path).await;

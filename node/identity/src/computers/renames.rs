@@ -1,6 +1,6 @@
 //! Remembers which folder renames a computer was asked to check, and which of them it has not followed.
 //!
-//! Invariant: a rename is checked in one run, because the client ignores a new local folder of the old name meanwhile.
+//! Invariant: a check lasts at most two runs, because the client ignores a new local folder of the old name meanwhile.
 
 use mucura_metadata::accounts::computer::{RenameChecks, UnfollowedRenames};
 use mucura_metadata::accounts::{Kind, Value};
@@ -30,10 +30,10 @@ pub(super) fn stored(
 pub(super) fn apply(checks: &RenameChecks, mount: &mut Mount) {
     let Some(copy) = &mut mount.copy else { return };
     for period in checks.unfollowed.iter().filter(|period| period.bucket == mount.bucket.id) {
-        // The run that was offered these folders would delete any that it could list.
-        let is_checked = period.last <= checks.checked_through;
-        copy.unfollowed.extend(is_checked.then_some((period.first, period.last)));
-        let state = [period.first.0, period.last.0, is_checked.into()].map(u64::to_be_bytes);
+        // Later renames are still being offered, and the client would delete those folders if it could list them.
+        let shown_through = period.last.min(checks.checked_through);
+        copy.unfollowed.extend((period.first <= shown_through).then_some((period.first, shown_through)));
+        let state = [period.first.0, period.last.0, shown_through.0].map(u64::to_be_bytes);
         mount.epoch =
             blake3::Hasher::new().update(&mount.epoch).update(state.as_flattened()).finalize().into();
     }

@@ -85,3 +85,44 @@ async fn a_run_that_meets_a_rename_half_way_can_still_follow_it() {
     assert_eq!(offered_in_next_run(&tree, PLOTS).await, ["a/"]);
     assert_eq!(tree.names(PLOTS).await, ["b/"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unfollowed_rename_is_shown_while_a_later_one_is_still_being_checked() {
+    let site = Site::start().await;
+    let [(_, own), (_, tree)] = shared(&site, ["a/file", "b/file"].map(str::to_owned)).await;
+    own.move_to("/plots/a", "/plots/c").await.expect(201);
+    assert_eq!(offered_in_next_run(&tree, PLOTS).await, ["a/"]);
+    own.move_to("/plots/b", "/plots/d").await.expect(201);
+    assert_eq!(unreadable_names(&tree, PLOTS).await, ["a/", "b/"]);
+    for name in ["a", "b"] {
+        tree.listing(&format!("{PLOTS}/{name}")).await.expect(404);
+    }
+
+    assert_eq!(offered_in_next_run(&tree, PLOTS).await, ["b/"]);
+    assert_eq!(tree.names(PLOTS).await, ["a/", "c/", "d/"]);
+    assert_eq!(offered_in_next_run(&tree, PLOTS).await, [""; 0]);
+    assert_eq!(tree.names(PLOTS).await, ["a/", "b/", "c/", "d/"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_run_that_was_offered_an_old_name_leaves_the_deletion_of_shares_to_the_next() {
+    let site = Site::start().await;
+    let files = ["a/file", "parent/shared/file", "shared-file", "private"].map(str::to_owned);
+    let [(alice, own), (_, tree)] = shared(&site, files).await;
+    person(&site, "carol").await;
+    for path in ["plots/parent/shared/", "plots/shared-file"] {
+        alice.share("user-alice", path, "carol", false).await;
+    }
+    own.move_to("/plots/a", "/plots/b").await.expect(201);
+    let delete = async |name: &str| tree.sync("DELETE", &format!("{PLOTS}/{name}")).await;
+
+    assert_eq!(offered_in_next_run(&tree, PLOTS).await, ["a/"]);
+    for (name, status) in [("parent", 423), ("parent/shared", 423), ("shared-file", 423), ("private", 204)] {
+        delete(name).await.expect(status);
+    }
+
+    assert_eq!(offered_in_next_run(&tree, PLOTS).await, [""; 0]);
+    for name in ["parent", "shared-file"] {
+        delete(name).await.expect(204);
+    }
+}
