@@ -34,6 +34,22 @@ fn without_free_space(mut plan: Plan) -> Plan {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_removal_of_a_draining_drive_waits_for_its_last_shards() {
+    let site = Site::start(4, 1).await;
+    let bucket = site.bucket("data").await;
+    let objects = fill(&site, bucket, 24).await;
+    let drives = site.store(1).drives_of(&[NodeId(4)]).await.unwrap();
+    assert!(site.shard_files_on(&[3]) > 0);
+    site.store(1).empty_drives(&drives, false).await.unwrap();
+
+    site.store(0).remove_drive(*drives.first().unwrap()).await.unwrap();
+
+    assert_eq!(site.at_risk().await, 0);
+    check(&site, 0, bucket, &objects).await;
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_node_is_emptied_while_all_data_stays_safe() {
     let mut site = Site::start(4, 1).await;
     let bucket = site.bucket("data").await;

@@ -21,6 +21,10 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// another drive is offline.
 const NEW_TABLE_TIMEOUT: Duration = Duration::from_secs(45);
 const NEW_TABLE_POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A drive that was shown as drained can still get the shards that were on their way to it. A removal waits this long for up to
+/// so many of them to leave again.
+const LAST_SHARDS_TIMEOUT: Duration = Duration::from_secs(45);
+const LAST_SHARDS_MAX: u64 = 1000;
 
 /// Why drives are not emptied, or not removed.
 #[derive(Debug, thiserror::Error)]
@@ -93,10 +97,16 @@ impl Store {
         Box::pin(async move {
             self.fresh(Instant::now() + READ_TIMEOUT).await?;
             // This comes before the count, because the drive can get new shards while the table uses it.
-            self.wait_for_table_without(drive).await?;
-            let shards = self.survey().count_shards_on(drive).await?;
-            if shards > 0 {
-                return Err(LeavingError::NotEmpty { drive, shards });
+            let is_draining = self.wait_for_table_without(drive).await?;
+            let deadline = Instant::now() + LAST_SHARDS_TIMEOUT;
+            loop {
+                match self.survey().count_shards_on(drive).await? {
+                    0 => break,
+                    1..=LAST_SHARDS_MAX if is_draining && Instant::now() < deadline => {
+                        tokio::time::sleep(NEW_TABLE_POLL_INTERVAL).await;
+                    }
+                    shards => return Err(LeavingError::NotEmpty { drive, shards }),
+                }
             }
             let command = RemoveDrives { drives: vec![drive] };
             self.metadata().gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
@@ -106,14 +116,14 @@ impl Store {
     }
 
     /// Waits until the placement table for new data no longer uses a draining drive. A drive without shards looks
-    /// drained before that. Returns at once if the drive is not draining.
-    async fn wait_for_table_without(&self, drive: DriveId) -> Result<(), LeavingError> {
+    /// drained before that. Returns `false` at once if the drive is not draining.
+    async fn wait_for_table_without(&self, drive: DriveId) -> Result<bool, LeavingError> {
         let deadline = Instant::now() + NEW_TABLE_TIMEOUT;
         loop {
             let topology = self.metadata().topology().await?;
             let record = topology.drives.get(&drive).ok_or(StoreError::from(Rejection::NoSuchDrive))?;
             if !record.leaves || !topology.table().is_some_and(|table| table.made_for.contains(&drive)) {
-                return Ok(());
+                return Ok(record.leaves);
             }
             if Instant::now() >= deadline {
                 return Err(LeavingError::StillInTable { drive });
