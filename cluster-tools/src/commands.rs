@@ -35,6 +35,7 @@ mod losses;
 mod metadata;
 mod moves;
 pub(crate) mod nodes;
+mod one_space;
 mod plans;
 mod policy;
 mod pools;

@@ -6,6 +6,7 @@ pub(crate) mod computers;
 mod credentials;
 mod files;
 mod grid_config;
+mod keep;
 mod login;
 mod login_file;
 mod proxy;
@@ -37,6 +38,9 @@ pub(crate) enum UserAction {
     /// Moves, copies and deletes your files and folders, undoes that, and shows who has changed what.
     #[command(after_help = files::EXAMPLES)]
     Files(files::FilesArguments),
+    /// Keeps a folder at all linked sites, and shows how much of it is safe there.
+    #[command(after_help = keep::EXAMPLES)]
+    Keep(keep::KeepArguments),
     /// Lists and restores your deleted and overwritten files.
     #[command(after_help = trash::EXAMPLES)]
     Trash(trash::TrashArguments),
@@ -54,6 +58,7 @@ impl UserAction {
             Self::ClientConfig(arguments) => arguments.run(out).await,
             Self::Account(arguments) => arguments.run(out).await,
             Self::Files(arguments) => arguments.run(out).await,
+            Self::Keep(arguments) => arguments.run(out).await,
             Self::Trash(arguments) => arguments.run(out).await,
             Self::Share(arguments) => arguments.run(out).await,
         }

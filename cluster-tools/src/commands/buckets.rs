@@ -13,6 +13,7 @@ use mucura_admin_api::{Client, ClientError, ErrorCode};
 
 use crate::commands::copies::CopyCommand;
 use crate::commands::dump::DumpArguments;
+use crate::commands::one_space::KeeperCommand;
 use crate::commands::quotas::{bucket_table, warnings};
 use crate::commands::sites::lag;
 use crate::commands::trash::{self, Location};
@@ -34,6 +35,9 @@ pub(super) const BUCKET_EXAMPLES: &str = "Examples:
   mucuractl bucket replicate runs              ends the replication; beijing keeps a read-only copy
   mucuractl bucket home runs --to beijing
   mucuractl bucket release runs
+  mucuractl bucket restrict patients           no other site may have it
+  mucuractl bucket keeper user-alice --to beijing
+  mucuractl bucket purge user-alice --dry-run  after the loss of its keeper
 
 At the receiving site:
   mucuractl bucket copies
@@ -92,6 +96,8 @@ pub(crate) enum BucketCommand {
     },
     #[command(flatten)]
     Copy(CopyCommand),
+    #[command(flatten)]
+    Kept(KeeperCommand),
 }
 
 /// The argument of `mucuractl conflicts`.
@@ -142,6 +148,7 @@ impl BucketCommand {
                 return trash::list(location, out, async |request| Ok(client.call(&request).await?)).await;
             }
             Self::Copy(command) => return command.run(client, out).await,
+            Self::Kept(command) => return command.run(client, out).await,
             Self::Release { bucket } => {
                 let released = client.call(&ReleaseBucket { bucket }).await?;
                 return out

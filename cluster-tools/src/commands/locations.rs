@@ -113,12 +113,15 @@ impl Report {
 }
 
 fn state(file: &FileLocation) -> String {
-    let FileLocation { stored_at, pending, paused_at, damaged_at, .. } = file;
-    let waiting = Vec::from_iter(pending.iter().filter(|site| !paused_at.contains(site)).cloned());
+    let FileLocation { stored_at, pending, paused_at, quota_full_at, damaged_at, .. } = file;
+    let waiting = Vec::from_iter(
+        pending.iter().filter(|site| !paused_at.contains(site) && !quota_full_at.contains(site)).cloned(),
+    );
     let parts = [
         (if stored_at.len() > 1 { "Safe at" } else { "Only at" }, stored_at, ""),
         ("On the way to", &waiting, ""),
         ("Paused at", paused_at, " after many deletions"),
+        ("Not kept at", quota_full_at, ", where the quota for guests is used up"),
         ("Damaged at", damaged_at, ""),
     ];
     let present = parts.into_iter().filter(|(_, sites, _)| !sites.is_empty());

@@ -56,6 +56,23 @@ pub(super) fn report(losses: &Losses, objects_max: usize) -> String {
             rest(losses.buckets.len(), objects_max)
         ));
     }
+    if !losses.incomplete.is_empty() {
+        let mut table = Table::new(&["OWNER", "BUCKET", "VERSIONS", "SIZE"]);
+        for it in losses.incomplete.iter().take(objects_max) {
+            table.row([
+                or_dash(it.owner.clone()),
+                it.bucket.clone(),
+                it.absent_versions.to_string(),
+                bytes(it.absent_bytes),
+            ]);
+        }
+        parts.push(format!(
+            "This site has the names of these files, but not their data:\n{table}{}\
+             They stay listed, and come back if a site with their data is linked. `mucuractl where BUCKET` names them, and \
+             `mucuractl bucket purge BUCKET` removes them.\n",
+            rest(losses.incomplete.len(), objects_max)
+        ));
+    }
     if !losses.objects.is_empty() {
         let mut table = Table::new(&["BUCKET", "KEY", "SIZE", "WRITTEN", "THE KEY NOW"]);
         for lost in losses.objects.iter().take(objects_max) {

@@ -17,6 +17,7 @@ use serde::Serialize;
 
 use crate::clock::now_ms;
 use crate::commands::nodes::confirm;
+use crate::commands::one_space::OneSpaceArguments;
 use crate::commands::{losses, switchover};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
@@ -33,6 +34,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl site invite                  at one site
   mucuractl site accept mucura-site-1.…  at the other site
   mucuractl site list
+  mucuractl site one-space beijing       at both sites: users' files appear at both
   mucuractl site resyncs                 what was replicated after each partition
   mucuractl site check beijing           tests the WAN link
   mucuractl site audit                   compares the replicated buckets
@@ -85,6 +87,9 @@ pub(crate) enum SitesCommand {
         #[arg(long)]
         yes: bool,
     },
+    /// Lets the files of users and groups appear at another site, which keeps the folders that they mark. Run it at both
+    /// sites. Without a site, it shows what this one stores for others.
+    OneSpace(OneSpaceArguments),
     /// Moves the homes of all replicated buckets, and the management of all users and groups, to another site. It
     /// returns when that site has confirmed, so this one can then be shut down.
     Switchover {
@@ -145,6 +150,7 @@ impl SitesCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self {
             Self::List => out.print(&client.call(&ListSites {}).await?, |answer| table(&answer.sites)),
+            Self::OneSpace(arguments) => arguments.run(client, out).await,
             Self::Returns => out.print(&client.call(&ListReturns {}).await?, returns),
             Self::Losses => out.print(&losses::read(client).await?, |all| losses::report(all, usize::MAX)),
             Self::Check { site } => {

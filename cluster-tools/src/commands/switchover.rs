@@ -96,7 +96,7 @@ pub(super) async fn run(
 }
 
 fn describe(plan: &SwitchoverPlan) -> String {
-    let SwitchoverPlan { to, buckets, unreplicated, accounts, immovable_accounts } = plan;
+    let SwitchoverPlan { to, buckets, unreplicated, partly_kept, accounts, immovable_accounts } = plan;
     let mut text = format!("  The home of {}\n", named(buckets));
     if !accounts.is_empty() {
         text += &format!("  The users and groups of {}\n", accounts.join(", "));
@@ -111,6 +111,12 @@ fn describe(plan: &SwitchoverPlan) -> String {
         text += &format!(
             "Unreadable at {to} while this site is down, for lack of a replica: {}\n",
             named(unreplicated)
+        );
+    }
+    if !partly_kept.is_empty() {
+        text += &format!(
+            "Only the marked folders are readable at {to} while this site is down: {}\n",
+            named(partly_kept)
         );
     }
     text

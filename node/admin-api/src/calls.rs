@@ -28,6 +28,7 @@ pub mod losses;
 pub mod metadata;
 pub mod nodes;
 pub mod nonces;
+pub mod one_space;
 pub mod placement;
 pub mod plans;
 pub mod policy;
@@ -49,7 +50,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 42] = [
+const GROUPS: [(&str, &[Declaration]); 43] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -69,6 +70,7 @@ const GROUPS: [(&str, &[Declaration]); 42] = [
     ("Switchover and failback", switchover::CALLS),
     ("Replicated buckets", buckets::CALLS),
     ("Copies of the buckets of other sites", copies::CALLS),
+    ("One space", one_space::CALLS),
     ("The sites of a file", locations::CALLS),
     ("Losses", losses::CALLS),
     ("Users", users::CALLS),

@@ -6,6 +6,7 @@ mod client;
 pub mod computers;
 pub mod files;
 mod grid_client;
+pub mod keeping;
 pub mod storage;
 
 pub use client::{DeviceCode, DeviceToken, SelfServiceClient};
@@ -34,6 +35,7 @@ pub const GROUPS: &[(&str, &[Declaration])] = &[
     ("Managed groups", MANAGED),
     ("Usage", storage::USAGE),
     ("Files", files::CALLS),
+    ("Folders at several sites", keeping::CALLS),
     ("Trash", storage::TRASH),
     ("Sharing", storage::SHARING),
 ];

@@ -3,6 +3,7 @@
 mod computers;
 mod files;
 mod handlers;
+mod keeping;
 mod storage;
 
 use axum::response::{IntoResponse as _, Response};
@@ -23,7 +24,8 @@ use crate::visit::Visit;
 const JSON: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "application/json")];
 
 /// The calls that root can make in the console.
-const OF_ROOT: [&str; 4] = ["ListOwnDeletedFiles", "ListOwnTrash", "RestoreOwnObjects", "RestoreOwnVersion"];
+const OF_ROOT: [&str; 5] =
+    ["KeepFolder", "ListOwnDeletedFiles", "ListOwnTrash", "RestoreOwnObjects", "RestoreOwnVersion"];
 /// The calls whose requests can name many files, and the size of their bodies.
 const WITH_SELECTION: [&str; 2] = ["PlanOperation", "StartOperation"];
 const SELECTION_BYTES_MAX: usize = 5 << 20;
@@ -67,7 +69,9 @@ impl Route {
 }
 
 fn routes() -> impl Iterator<Item = &'static Route> {
-    [handlers::ROUTES, computers::ROUTES, storage::ROUTES, files::ROUTES].into_iter().flatten()
+    [handlers::ROUTES, computers::ROUTES, storage::ROUTES, files::ROUTES, keeping::ROUTES]
+        .into_iter()
+        .flatten()
 }
 
 fn parse<C: Call>(body: &[u8]) -> Result<C, AccountError> {
@@ -129,7 +133,7 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
                 .into())
         }
     };
-    let is_noted = route.method != Method::GET && name != "GetOperation";
+    let is_noted = route.method != Method::GET && !["GetOperation", "GetKeeping"].contains(&name);
     if is_noted && (route.is_well_formed)(&visit.body) {
         let request =
             serde_json::from_slice(&visit.body).ok().filter(Value::is_object).map(without_passwords);

@@ -24,8 +24,8 @@ use crate::files::BrowserFiles;
 use crate::visit::Visit;
 
 /// A sign-in at a linked site counts for these calls and no others. None of them makes a credential.
-const FORWARDED_CALLS: [&str; 4] =
-    ["CreateManagedBucket", "SetManagedMember", "SetOwnTrashPeriod", "UnlinkOwnIdentity"];
+const FORWARDED_CALLS: [&str; 5] =
+    ["CreateManagedBucket", "KeepFolder", "SetManagedMember", "SetOwnTrashPeriod", "UnlinkOwnIdentity"];
 
 impl Visit {
     pub(crate) fn forwarded(&self) -> Option<&ForwardedCaller> {

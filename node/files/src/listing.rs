@@ -11,7 +11,7 @@ use bytes::Bytes;
 use mucura_metadata::{ListQuery, VersionPlace, VersionRecord};
 use mucura_s3::front_end::{Bucket, Call, Failure, Granted, Step, text, writer};
 use mucura_s3_wire::S3Error;
-use mucura_store::{Copies, StoreError};
+use mucura_store::{Copies, KeptFolders, StoreError};
 use serde::{Deserialize, Serialize};
 
 use self::search::Search;
@@ -60,6 +60,9 @@ pub struct FolderPage {
     pub other_sites: Vec<String>,
     /// Whether this site accepts conditional writes to the bucket.
     pub is_home: bool,
+    /// The marks of this folder, of those above it, and of its subfolders.
+    #[serde(skip_deserializing)]
+    pub kept: KeptFolders,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -119,7 +122,13 @@ impl Listing {
             }
             _ => None,
         };
+        let mut kept = call.fresh.kept_folders(&bucket.record).await?;
+        // Somebody who sees only a part of the folder must not learn the names of the rest.
+        let sees_all = bucket.only_folders.is_none() && !call.is_link_visitor();
+        kept.marks
+            .retain(|(path, _)| self.prefix.starts_with(path) || (sees_all && is_child(&self.prefix, path)));
         let mut page = FolderPage {
+            kept,
             next: Some(self.after.clone()),
             other_sites: call.fresh.other_sites(&bucket.record).await?,
             is_home,
@@ -192,6 +201,10 @@ impl Listing {
         }
         Ok(())
     }
+}
+
+fn is_child(folder: &str, path: &str) -> bool {
+    path.strip_prefix(folder).is_some_and(|name| !name.trim_end_matches('/').contains('/'))
 }
 
 /// Gives the bucket folder records if the caller may know them. The listing does not depend on that.

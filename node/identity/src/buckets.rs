@@ -1,13 +1,15 @@
 //! Gives new buckets their first settings, and tells who acts for an owner.
 
-use mucura_metadata::AccountStep;
+use mucura_access::Action;
 use mucura_metadata::accounts::BucketSettings;
 use mucura_metadata::remote_buckets;
 use mucura_metadata::usage::Quota;
+use mucura_metadata::{AccountStep, BucketRecord};
 use mucura_types::{GroupRole, UserId};
 
 use crate::accounts::Accounts;
 use crate::error::AccountError;
+use crate::grant::{BucketGrant, Caller};
 use crate::plan::Plan;
 use crate::principal::Principal;
 use crate::quotas;
@@ -33,6 +35,22 @@ pub(crate) fn set_up(plan: &mut Plan<'_>, name: &str, quota: Quota) -> Result<()
 /// Whether the caller is this user, or has at least this role in this group.
 pub fn acts_for(caller: &Principal, owner: UserId, role: GroupRole) -> bool {
     caller.user == owner || caller.requester().role_in(owner) >= Some(role)
+}
+
+/// The bucket of this name, if the caller may read its replication configuration, or change it, and may list the folder.
+pub fn for_replication(
+    accounts: &Accounts<'_>,
+    caller: &Caller,
+    (name, folder): (&str, Option<&str>),
+    is_change: bool,
+) -> Result<BucketRecord, AccountError> {
+    let action =
+        if is_change { Action::PutReplicationConfiguration } else { Action::GetReplicationConfiguration };
+    let grant = BucketGrant::new(accounts, caller, action, (name, ""))?;
+    if let Some(folder) = folder {
+        BucketGrant::new(accounts, caller, Action::ListBucket, (name, folder))?;
+    }
+    Ok(grant.bucket().clone())
 }
 
 /// Says which linked site has a bucket that this one lacks, if any has.

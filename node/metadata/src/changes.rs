@@ -269,6 +269,11 @@ impl Overlay<'_> {
         self.note(DirectoryItem::Bucket(record.id));
     }
 
+    /// Tells other sites about a bucket whose record has not changed.
+    pub(crate) fn note_bucket(&self, bucket: BucketId) {
+        self.note(DirectoryItem::Bucket(bucket));
+    }
+
     /// Tells other sites the documents of a bucket, which some of them do not have yet.
     pub(crate) fn tell_documents(&self, record: &BucketRecord) {
         for &document in &record.documents {

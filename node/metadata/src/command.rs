@@ -9,6 +9,7 @@ mod copies;
 mod declaration;
 mod events;
 mod imports;
+mod keeping;
 mod lineages;
 mod maintenance;
 mod objects;
@@ -44,6 +45,7 @@ pub(crate) use declaration::Execution;
 pub use declaration::{Returning, TypedCommand};
 pub use events::*;
 pub use imports::*;
+pub use keeping::*;
 pub use lineages::{HoldsVersions, WithLineages};
 pub use maintenance::*;
 pub use objects::*;
@@ -94,6 +96,7 @@ domains! {
         Steward(StewardCommand),
         Replica(ReplicaCommand),
         Operation(OperationCommand),
+        Keeping(KeepingCommand),
     }
 }
 

@@ -32,7 +32,7 @@ use bytes::Bytes;
 
 use crate::batch::Envelope;
 use crate::changes;
-use crate::command::{Command, Execution, ReplicationCommand};
+use crate::command::{Command, Execution, KeepingCommand, ReplicationCommand};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::operations::Remover;
@@ -74,7 +74,11 @@ pub(crate) fn decide(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_
     stamps.actor = Remover::of(&envelope.origin, rows)?;
     let reply = envelope.command.decide(&mut Execution { origin: &envelope.origin, stamps, rows })?;
     // Nobody deletes by mistake what is lost, so that other sites need not ask an operator.
-    let is_lost = matches!(envelope.command, Command::Replication(ReplicationCommand::GiveUpBody(_)));
+    let is_lost = matches!(
+        envelope.command,
+        Command::Replication(ReplicationCommand::GiveUpBody(_))
+            | Command::Keeping(KeepingCommand::PurgeVersion(_))
+    );
     changes::close(&envelope.origin, is_lost, stamps, rows)?;
     Ok(reply)
 }

@@ -89,7 +89,7 @@ const COMPLETED: u8 = 0x43;
 const NULL_VERSION: u8 = 0x44;
 pub(crate) const OTHER_VERSION: u8 = 0x45;
 const CONFLICT: u8 = 0x46;
-const MISSING_BODY: u8 = 0x47;
+pub(crate) const MISSING_BODY: u8 = 0x47;
 const MISSING_SUM: u8 = 0x48;
 pub(crate) const TRASH: u8 = 0x49;
 const LOST_VERSION: u8 = 0x4a;
@@ -160,6 +160,10 @@ pub(crate) const RUNNING_OPERATION: u8 = 0xb5;
 pub(crate) const REMOVER: u8 = 0xb6;
 pub(crate) const RENAME_TOKEN: u8 = 0xb7;
 pub(crate) const RENAME_TOKEN_BY_TIME: u8 = 0xb8;
+pub(crate) const KEEPING: u8 = 0xb9;
+pub(crate) const KEEPING_SCAN: u8 = 0xba;
+pub(crate) const KEPT_AT_PEER: u8 = 0xbb;
+pub(crate) const ABSENT_SUMS: u8 = 0xbc;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

@@ -27,6 +27,7 @@ pub mod folders;
 mod format_version;
 pub mod hold;
 pub mod imports;
+pub mod keeping;
 mod keys;
 pub mod keys_ahead;
 pub mod merge;
@@ -71,16 +72,16 @@ pub use query::{
     directory_page, drives, entries, events, exchange, first_untaken, followed_directory, format_version,
     found_objects, garbage, garbage_of_write, has_conflict, has_keys, has_objects, hiding_markers,
     incoming_buckets, is_accepted_by, is_handed_over, is_incomplete, is_invited, is_searching, is_shared,
-    keys_of_user, lag, last_directory_change, last_removed, last_start, list_files, list_files_within,
-    list_folders, list_objects, list_parts, list_trash, list_uploads, list_versions, listed_range, losses,
-    lost_sites, lost_versions, maintenance, missing_bodies, missing_body, missing_bytes, newest_version,
-    node, node_labels, nodes, notification_rules, overlong_feeds, page, part, parts_of_upload, parts_within,
-    paused_works, peers, places, progress, queue, queues, rebuild, recallable_versions, recovery,
-    refusal_of_write, removed_nodes, replaced_versions, replication_document, return_reports, scope, session,
-    sessions, settings, shared_keys, shared_with, shortened, site, site_clock, site_name, table, tables,
-    target_users, trashed, trashed_at, unended_rebuild, upload, uploads_of_site, user, user_by_key,
-    user_by_name, users, version, version_at, version_modified, versions_from, visit_trash, visit_versions,
-    was_set_back, webhook, webhooks, whole_through,
+    keys_of_user, lacks_data, lag, last_directory_change, last_removed, last_start, list_files,
+    list_files_within, list_folders, list_objects, list_parts, list_trash, list_uploads, list_versions,
+    listed_range, losses, lost_sites, lost_versions, maintenance, missing_bodies, missing_body,
+    missing_bytes, newest_version, node, node_labels, nodes, notification_rules, overlong_feeds, page, part,
+    parts_of_upload, parts_within, paused_works, peers, places, progress, queue, queues, rebuild,
+    recallable_versions, recovery, refusal_of_write, removed_nodes, replaced_versions, replication_document,
+    return_reports, scope, session, sessions, settings, shared_keys, shared_with, shortened, site,
+    site_clock, site_name, table, tables, target_users, trashed, trashed_at, unended_rebuild, upload,
+    uploads_of_site, user, user_by_key, user_by_name, users, version, version_at, version_modified,
+    versions_from, visit_trash, visit_versions, was_set_back, webhook, webhooks, whole_through,
 };
 pub use read_cache::ReadCache;
 pub use record::{

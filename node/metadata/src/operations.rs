@@ -18,7 +18,7 @@ mod record;
 pub use actor::{Remover, is_made_by, is_marked, mark, remover};
 pub(crate) use actor::{forget_remover, note_remover, removers_prefix};
 pub use decide::{PAGE_BYTES_MAX, PAGES_MAX, READERS_MAX, RETENTION_MS, RUNNING_MAX};
-pub(crate) use decide::{add_page, begin, change, count};
+pub(crate) use decide::{add_page, add_progress, begin, change, count};
 pub use query::{Index, entries, grant, latest, operation, running};
 pub use record::{
     Action, Entry, EntryPage, Operation, OperationGrant, OperationId, Position, RestoreScope, Skip,

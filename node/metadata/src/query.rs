@@ -46,6 +46,7 @@ pub(crate) use directory::{
     account_item, accounts_and_tombstones, accounts_from, directory_changed_since, items_from,
 };
 pub use entries::{Entry, EntryKind, entries};
+pub(crate) use lag::missing_sum;
 pub use lag::{COUNTED_CHANGES_MAX, Lag, exchange, first_untaken, lag, missing_bytes, return_reports};
 pub use listing::{
     ListPage, ListQuery, ListedObject, has_keys, list_files, list_files_within, list_folders, list_objects,
@@ -59,12 +60,12 @@ pub use rebuild::{found_objects, is_searching, rebuild, unended_rebuild};
 pub(crate) use recovery::{gap_around, number_gaps, unknown_change};
 pub use recovery::{is_incomplete, last_start, recovery, was_set_back};
 pub use replication::{
-    acknowledged, changes_after, is_invited, lost_sites, missing_bodies, missing_body, overlong_feeds, page,
-    peers, scope, shared_with, shortened, site_name, version_at, whole_through,
+    acknowledged, changes_after, is_invited, lacks_data, lost_sites, missing_bodies, missing_body,
+    overlong_feeds, page, peers, scope, shared_with, shortened, site_name, version_at, whole_through,
 };
 pub(crate) use replication::{
-    bucket_scopes, changes_through, conflicts_of, early_removals_covered, has_peers, invitations,
-    places_between,
+    bucket_scopes, changes_through, conflicts_of, count_changes, early_removals_covered, has_peers,
+    invitations, places_between, visit_between,
 };
 pub(crate) use sharing::conflicts_beside;
 pub use sharing::{

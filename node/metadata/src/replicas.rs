@@ -16,8 +16,9 @@ use mucura_types::{BucketId, Order, SiteId};
 pub use self::damage::{DamagedBody, damaged_bodies, is_damaged};
 pub(crate) use self::damage::{damage_prefix, note_damage};
 pub use self::gaps::{GapChanges, GapPage, Gaps, buckets_ahead, gap_changes, gaps_for};
-pub(crate) use self::gaps::{forget_peer, note_gaps};
-pub(crate) use self::summary::update_summary;
+pub(crate) use self::gaps::{check_gaps, forget_peer, is_wanted, note_gaps, own_gaps};
+pub(crate) use self::summary::{update_all as update_summaries, update_summary};
+use crate::keeping::{self, Keeping};
 use crate::merge::Dot;
 use crate::query::{self, Found};
 use crate::record::{Acknowledged, Body, BucketRecord, Scope, VersionRecord};
@@ -34,6 +35,8 @@ pub enum ReplicaState {
     Pending,
     /// The site had the data, and has lost it.
     Damaged,
+    /// The site is not meant to keep the data, so a copy there does not count.
+    NotKept,
 }
 
 /// What this site knows about the replicas of one bucket.
@@ -41,6 +44,7 @@ pub struct Replicas {
     own: SiteId,
     bucket: BucketId,
     has_damage: bool,
+    keeping: Option<Keeping>,
     peers: Vec<Peer>,
 }
 
@@ -48,6 +52,8 @@ struct Peer {
     site: SiteId,
     acknowledged: Acknowledged,
     gaps: Gaps,
+    /// If the bucket has a keeper, the state under which the site has reported its gaps.
+    confirmed: Option<Keeping>,
 }
 
 fn other_sites(own: SiteId, bucket: &BucketRecord) -> impl Iterator<Item = SiteId> {
@@ -56,30 +62,50 @@ fn other_sites(own: SiteId, bucket: &BucketRecord) -> impl Iterator<Item = SiteI
 
 impl Replicas {
     pub fn load(view: &dyn View, own: SiteId, bucket: &BucketRecord) -> Found<Self> {
-        let mut peers = Vec::new();
+        let (mut peers, keeping) = (Vec::new(), keeping::keeping(view, bucket.id)?);
         for site in other_sites(own, bucket) {
             let acknowledged = query::acknowledged(view, Scope::Bucket(bucket.id), site)?;
-            peers.push(Peer { site, acknowledged, gaps: gaps::reported(view, site, bucket.id)? });
+            let (confirmed, gaps) = match keeping {
+                Some(_) => keeping::confirmed(view, bucket.id, site)?
+                    .map(|(it, gaps)| (Some(it.keeping), gaps))
+                    .unwrap_or_default(),
+                None => (None, gaps::reported(view, site, bucket.id)?),
+            };
+            peers.push(Peer { site, acknowledged, gaps, confirmed });
         }
-        Ok(Self { own, bucket: bucket.id, has_damage: damage::exists(view, bucket.id, None)?, peers })
+        Ok(Self {
+            own,
+            bucket: bucket.id,
+            has_damage: damage::exists(view, bucket.id, None)?,
+            keeping,
+            peers,
+        })
     }
 
-    /// Whether every site of the bucket has the version. This usually reads one record for each peer.
+    /// Whether every site of the bucket has the version; `None` if its key is not marked. This usually reads one record for
+    /// each peer.
     pub fn all_have(
         view: &dyn View,
         own: SiteId,
         bucket: &BucketRecord,
+        key: &[u8],
         (order, version): (Order, &VersionRecord),
-    ) -> Found<bool> {
+    ) -> Found<Option<bool>> {
         let summarised = |site| {
             let found = summary::summary(view, bucket.id, site)?;
-            Ok(found.map(|acknowledged| Peer { site, acknowledged, gaps: Gaps::default() }))
+            Ok(found.map(|acknowledged| Peer { site, acknowledged, gaps: Gaps::default(), confirmed: None }))
         };
         let replicas = match other_sites(own, bucket).map(summarised).collect::<Found<_>>()? {
-            Some(peers) => Self { own, bucket: bucket.id, has_damage: false, peers },
+            Some(peers) => Self { own, bucket: bucket.id, has_damage: false, keeping: None, peers },
             None => Self::load(view, own, bucket)?,
         };
-        Ok(replicas.of(view, order, version)?.iter().all(|(_, state)| *state == ReplicaState::Stored))
+        let states = replicas.of(view, key, order, version)?;
+        Ok(replicas.is_marked(key).then(|| states.iter().all(|(_, state)| *state == ReplicaState::Stored)))
+    }
+
+    /// Whether all sites are meant to keep this key.
+    pub fn is_marked(&self, key: &[u8]) -> bool {
+        self.keeping.as_ref().is_none_or(|keeping| keeping.is_marked(key))
     }
 
     pub fn peers(&self) -> BTreeSet<SiteId> {
@@ -90,23 +116,51 @@ impl Replicas {
     pub fn of(
         &self,
         view: &dyn View,
+        key: &[u8],
         order: Order,
         version: &VersionRecord,
     ) -> Found<Vec<(SiteId, ReplicaState)>> {
+        let is_keeper = self.keeping.as_ref().is_some_and(|it| it.keeper == self.own);
         let here = if version.body == Body::Elsewhere {
-            ReplicaState::Pending
+            let is_lost = is_keeper
+                && (self.peers.is_empty()
+                    || query::missing_body(view, self.bucket, order)?.is_some_and(|it| it.is_given_up));
+            if is_lost { ReplicaState::Damaged } else { ReplicaState::Pending }
         } else if self.has_damage && damage::exists(view, self.bucket, Some(version.body_of(order)))? {
             ReplicaState::Damaged
         } else {
             ReplicaState::Stored
         };
-        let others = self.peers.iter().map(|peer| (peer.site, peer.state(self.own, order, version)));
-        Ok([(self.own, here)].into_iter().chain(others).collect())
+        let state = |peer: &Peer| {
+            let is_confirmed = self
+                .keeping
+                .as_ref()
+                .map(|_| peer.confirmed.as_ref().is_some_and(|it| it.wants(peer.site, key, order)));
+            (peer.site, peer.state(self.own, order, version, is_confirmed))
+        };
+        let mut states = Vec::from_iter([(self.own, here)].into_iter().chain(self.peers.iter().map(state)));
+        let Some(keeping) = self.keeping.as_ref().filter(|it| !it.is_marked(key)) else { return Ok(states) };
+        // A small file is part of its record, and an upload counts at its writer until the keeper has it.
+        let stays = matches!(version.body, Body::Inline(_))
+            || !states.contains(&(keeping.keeper, ReplicaState::Stored));
+        for (_, state) in states.iter_mut().filter(|(site, _)| *site != keeping.keeper) {
+            if !stays || *state != ReplicaState::Stored {
+                *state = ReplicaState::NotKept;
+            }
+        }
+        Ok(states)
     }
 }
 
 impl Peer {
-    fn state(&self, own: SiteId, order: Order, version: &VersionRecord) -> ReplicaState {
+    /// If the bucket has a keeper, `is_confirmed` tells whether the gaps are about this version.
+    fn state(
+        &self,
+        own: SiteId,
+        order: Order,
+        version: &VersionRecord,
+        is_confirmed: Option<bool>,
+    ) -> ReplicaState {
         let (dot, Self { acknowledged, gaps, .. }) = (Dot::of(order), self);
         let is_inline = matches!(version.body, Body::Inline(_));
         if !is_inline && (gaps.damaged.contains(&dot) || gaps.damaged.contains(&version.body_of(order))) {
@@ -119,8 +173,10 @@ impl Peer {
             .iter()
             .flat_map(|it| it.dots.iter().map(|(dot, _)| dot).chain([it.tags, it.acl].map(Dot::of)));
         let has_record = has_change(dot) && later_changes.filter(|dot| dot.site == own).all(has_change);
-        let is_listed_as_stored = gaps.context.covers(dot) && !gaps.missing.contains(&dot);
+        let is_listed_as_stored =
+            is_confirmed != Some(false) && gaps.context.covers(dot) && !gaps.missing.contains(&dot);
         let has_data = match dot.site {
+            site if is_confirmed.is_some() => site == self.site && !gaps.missing.contains(&dot),
             // The acknowledgement may be more recent than the gaps.
             site if site == own => acknowledged.whole >= dot.sequence,
             _ if gaps.missing.contains(&dot) => false,

@@ -299,6 +299,8 @@ pub enum Rejection {
     TooManyLocks,
     #[error("this site has yet to apply changes that another site has made at this path; try again later")]
     PathIsChanging,
+    #[error("{0}")]
+    Keeping(crate::keeping::KeepingRefusal),
 }
 
 /// How a command contradicts itself.

@@ -2,6 +2,7 @@
 
 use http::{HeaderMap, HeaderName, header};
 use mucura_identity::Reason;
+use mucura_metadata::keeping::KeepingRefusal;
 use mucura_metadata::{Rejection, VersionId};
 use mucura_s3_wire::sse::wrong_customer_key;
 use mucura_s3_wire::time::http_date;
@@ -139,7 +140,9 @@ impl Failure {
                         tracing::debug!(%error, "a request must be sent to another site")
                     }
                     500 => tracing::error!(%error, "a request failed with an internal error"),
-                    501..=599 => tracing::warn!(%error, "a request could not be served"),
+                    501..=599 if !matches!(error, StoreError::Rejected(Rejection::Keeping(_))) => {
+                        tracing::warn!(%error, "a request could not be served")
+                    }
                     _ => tracing::debug!(%error, "a request was rejected"),
                 }
                 answer
@@ -268,6 +271,17 @@ fn rejected(rejection: &Rejection) -> S3Error {
             S3Error::with_message(ErrorCode::OperationAborted, format!("The rename failed: {rejection}."))
         }
         Rejection::PathIsChanging => ErrorCode::ServiceUnavailable.into(),
+        Rejection::Keeping(refusal) => {
+            let code = match refusal {
+                KeepingRefusal::NoAgreement | KeepingRefusal::NotAgreed { .. } => ErrorCode::NotImplemented,
+                KeepingRefusal::Restricted => ErrorCode::AccessDenied,
+                KeepingRefusal::KeeperLeaves { .. } | KeepingRefusal::OlderSite { .. } => {
+                    ErrorCode::InvalidBucketState
+                }
+                KeepingRefusal::TooManyMarks => ErrorCode::InvalidRequest,
+            };
+            S3Error::with_message(code, format!("The replication was not changed: {refusal}."))
+        }
         Rejection::TooManyLocks => {
             S3Error::with_message(ErrorCode::InvalidRequest, format!("The lock was refused: {rejection}."))
         }

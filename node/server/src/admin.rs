@@ -36,6 +36,7 @@ mod metadata;
 mod missing;
 mod nodes;
 mod nonces;
+mod one_space;
 mod placement;
 mod plans;
 mod policy;
@@ -65,7 +66,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 42] = [
+const GROUPS: [&[handler::Route]; 43] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -86,6 +87,7 @@ const GROUPS: [&[handler::Route]; 42] = [
     buckets::ROUTES,
     copies::ROUTES,
     locations::ROUTES,
+    one_space::ROUTES,
     losses::ROUTES,
     users::ROUTES,
     accounts::ROUTES,

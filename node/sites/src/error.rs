@@ -34,6 +34,10 @@ pub enum SitesError {
     )]
     NotHandedOver { site: String },
     #[error(
+        "the keeper {site} has not fetched all data of the bucket yet, so nothing was changed: run the command again later"
+    )]
+    KeeperLacksData { site: String },
+    #[error(
         "this site has handed over, but {site} has not confirmed that: keep this site running, and run the command again"
     )]
     NotConfirmed { site: String },

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
+use mucura_metadata::keeping::guest_room;
 use mucura_metadata::{
     ETag, MissingBody, PeerRecord, Rejection, Replication, VersionPlace, View, bucket_by_id, missing_bodies,
     nodes, parts_of_upload, peers, version_at,
@@ -220,6 +221,7 @@ impl Sites {
         mut last_bucket: Option<BucketId>,
         cursors: BTreeMap<BucketId, Order>,
     ) -> Result<(Vec<MissingPage>, Option<BucketId>), SitesError> {
+        let own = self.inner().site;
         let end = Order { site: SiteId(u16::MAX), sequence: u64::MAX, ..Order::default() };
         let read = move |view: &dyn View| {
             let (mut pages, mut records) = (Vec::new(), 0);
@@ -239,6 +241,10 @@ impl Sites {
                     found.into_iter().filter(|(of, _)| *of == bucket).map(|(_, missing)| missing).collect();
                 let next = missing.get(PAGE - 1).map(|missing| missing.order);
                 missing.retain(|missing| !missing.is_given_up || replication.includes(missing.order.site));
+                let room = guest_room(view, own, bucket)?;
+                missing.retain(|missing| room.is_none_or(|room| room.fits(missing.bytes)));
+                // A bucket whose quota is full must not keep this job busy with all its pages.
+                let next = next.filter(|_| room.is_none() || !missing.is_empty());
                 pages.push(MissingPage { bucket, missing, next });
             }
             Ok((pages, last_bucket))
@@ -275,7 +281,7 @@ impl Sites {
                 // That site does not have the bytes either.
                 Ok(false) => {}
                 Err(SitesError::Store(StoreError::Rejected(
-                    Rejection::NoSuchVersion | Rejection::NoSuchBucket,
+                    Rejection::NoSuchVersion | Rejection::NoSuchBucket | Rejection::BytesElsewhere,
                 ))) => return Ok(()),
                 Err(error) => failure = Some(error),
             }

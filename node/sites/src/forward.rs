@@ -15,7 +15,8 @@ use mucura_consensus::LogIndex;
 use mucura_mesh::{BulkRecv, BulkSend};
 use mucura_metadata::{LastChanges, is_shared, peers, site_name};
 use mucura_store::{
-    BodyFailed, ForwardedBody, ForwardedRequest, ForwardedRequests, ForwardedResponse, StoreError,
+    BodyFailed, ForwardedApi, ForwardedBody, ForwardedRequest, ForwardedRequests, ForwardedResponse,
+    StoreError,
 };
 use mucura_types::{BucketId, NodeId, SiteId};
 use serde::{Deserialize, Serialize};
@@ -30,6 +31,8 @@ use crate::sites::{Sites, find};
 
 /// How long either site waits for the changes of the other.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The same for the changes that the keeper has made for this site, which may be the rename of a large folder.
+const KEEPER_CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the home site may take to confirm that it has the request.
 const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
@@ -73,6 +76,8 @@ impl Sites {
             tracing::debug!(home, %error, "a request cannot be forwarded");
             StoreError::Elsewhere
         })?;
+        let patience =
+            if request.api == ForwardedApi::Keeper { KEEPER_CATCH_UP_TIMEOUT } else { CATCH_UP_TIMEOUT };
         let ask = encode(&Ask { request, changes });
         let (accepted_by, deadline) =
             (Instant::now() + FIRST_MESSAGE_TIMEOUT, Instant::now() + REQUEST_TIMEOUT);
@@ -87,7 +92,7 @@ impl Sites {
             match self.exchange(site, (send, recv), &mut body).await {
                 Some(Message::Declined) => {}
                 Some(Message::Done { response, changes }) => {
-                    let is_applied = self.wait_until_applied(site, changes).await.unwrap_or(false);
+                    let is_applied = self.wait_until_applied(site, changes, patience).await.unwrap_or(false);
                     // A refusal has changed nothing, so it stands in any case.
                     return if is_applied || response.status >= 400 {
                         Ok(response)
@@ -177,8 +182,13 @@ impl Sites {
     }
 
     /// Returns false if the changes have not arrived in time.
-    async fn wait_until_applied(&self, from: SiteId, changes: LastChanges) -> Result<bool, SitesError> {
-        let (consensus, deadline) = (&self.inner().consensus, Instant::now() + CATCH_UP_TIMEOUT);
+    async fn wait_until_applied(
+        &self,
+        from: SiteId,
+        changes: LastChanges,
+        patience: Duration,
+    ) -> Result<bool, SitesError> {
+        let (consensus, deadline) = (&self.inner().consensus, Instant::now() + patience);
         loop {
             let wanted = changes.clone();
             let (is_applied, index) =
@@ -234,16 +244,22 @@ impl Sites {
     ) -> Result<Message, SitesError> {
         let (Ask { request, changes }, handler) = (ask, self.inner().forwarded.get().and_then(Weak::upgrade));
         let buckets = changes.buckets();
-        let Some(handler) = handler else { return Ok(Message::Declined) };
         if self.check_can_forward(peer, buckets.clone()).await.is_err() {
             return Ok(Message::Declined);
         }
-        if !self.wait_until_applied(peer, changes).await? {
+        if !self.wait_until_applied(peer, changes, CATCH_UP_TIMEOUT).await? {
             // Any other node would wait as long, so the call ends here.
             return Err(SitesError::NotInStep);
         }
         let from = self.read(move |view| site_name(view, peer)).await?;
-        let Some(response) = handler.serve(from, request, body).await else { return Ok(Message::Declined) };
+        let response = match (request.api, &buckets[..], handler) {
+            (ForwardedApi::Keeper, [bucket], _) => {
+                Some(Box::pin(self.inner().store.serve_as_keeper(*bucket, body)).await)
+            }
+            (ForwardedApi::Keeper, ..) | (_, _, None) => None,
+            (_, _, Some(handler)) => handler.serve(from, request, body).await,
+        };
+        let Some(response) = response else { return Ok(Message::Declined) };
         // The leader may have replied before this node has applied the change.
         self.inner().consensus.linearize(ANSWER).await?;
         let changes = self.read(move |view| LastChanges::read(view, &buckets)).await?;

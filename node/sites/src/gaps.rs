@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_mesh::{CallError, Refused};
+use mucura_metadata::keeping::{KeptReports, new_reports, outdated_reports};
 use mucura_metadata::replicas::{FORMAT_VERSION, GapPage, buckets_ahead, gap_changes, gaps_for};
-use mucura_metadata::{NoteGaps, Scope, View, acknowledged, exchange, format_version, peers, shared_with};
+use mucura_metadata::{
+    NoteGaps, NoteKept, Scope, View, acknowledged, exchange, format_version, peers, shared_with,
+};
 use mucura_types::{BucketId, SiteId, Timestamp};
 use tokio::time::{Instant, sleep};
 
@@ -31,19 +34,28 @@ impl Sites {
             for (bucket, _) in shared_with(view, from)? {
                 complete.insert(bucket, acknowledged(view, Scope::Bucket(bucket), from)?.whole);
             }
-            Ok(Some((complete, buckets_ahead(view, own, from)?)))
+            let mut asked = buckets_ahead(view, own, from)?;
+            asked.extend(outdated_reports(view, own, from)?);
+            Ok(Some((complete, asked)))
         };
         let known = self.scan(read).await?;
         // With thousands of buckets, that read takes at most a twentieth of the time.
         let (rest, mut start, mut has_gaps) = (begun.elapsed() * 20, None, false);
         while let Some((complete, ahead)) = known.clone() {
-            let page: GapPage = match self.ask(from, turn, GAPS, encode(&(start, ahead))).await {
-                Err(SitesError::Unreachable(CallError::Refused(Refused::UnknownMethod))) => {
-                    GapPage::default()
+            let (page, reports): (GapPage, KeptReports) =
+                match self.ask(from, turn, GAPS, encode(&(start, ahead))).await {
+                    Err(SitesError::Unreachable(CallError::Refused(Refused::UnknownMethod))) => {
+                        Default::default()
+                    }
+                    response => decode(&response?)?,
+                };
+            has_gaps |= !page.gaps.is_empty() || !reports.is_empty();
+            if !reports.is_empty() {
+                let reports = self.scan(move |view| new_reports(view, from, reports)).await?;
+                if !reports.is_empty() {
+                    self.propose(NoteKept { from, reports }).await?;
                 }
-                response => decode(&response?)?,
-            };
-            has_gaps |= !page.gaps.is_empty();
+            }
             let last = page.last.filter(|last| Some(*last) > start);
             let changes =
                 self.scan(move |view| gap_changes(view, (own, from), (start, page), &complete)).await?;

@@ -2,6 +2,7 @@
 //! sent them.
 
 use mucura_mesh::CallError;
+use mucura_metadata::keeping::keeping;
 use mucura_metadata::{
     GiveUpBody, PeerRecord, Replication, VersionPlace, View, bucket_by_id, is_searching, lost_sites,
 };
@@ -29,8 +30,9 @@ impl Sites {
         let read = move |view: &dyn View| {
             let replication = bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
             let Some(Replication { sites, home, .. }) = replication else { return Ok(false) };
-            // Only the home removes a version. What a lost site may still have is noted by each site for itself.
-            let may_decide = home == own || !sites.contains(&maker) || !lost_sites(view)?.is_empty();
+            let decider = keeping(view, bucket)?.map_or(home, |it| it.keeper);
+            // Only the keeper or else the home removes a version. What a lost site may still have is noted by each site for itself.
+            let may_decide = decider == own || !sites.contains(&maker) || !lost_sites(view)?.is_empty();
             // A rebuilt site may still find the bytes on its drives.
             Ok(may_decide
                 && !is_searching(view)?

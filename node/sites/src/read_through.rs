@@ -8,23 +8,21 @@ use futures_util::stream;
 use mucura_mesh::{BoxFuture, BulkRecv};
 use mucura_metadata::{Rejection, peers};
 use mucura_store::{
-    ForwardedBody, ForwardedRequest, ForwardedResponse, ObjectStream, OtherSites, SentBody, StoreError,
-    TakenVersion,
+    ForwardedBody, ForwardedRequest, ForwardedResponse, ObjectStream, OtherSites, OwnersSharing, SentBody,
+    StoreError, TakenVersion,
 };
 use mucura_types::{BucketId, NodeId, Order};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use crate::error::SitesError;
 use crate::far_bodies::ask_node;
 use crate::fetch::in_turn;
+use crate::first_response::first_response;
 use crate::protocol::{AskBody, AskRead, READ, decode, encode};
-use crate::share::Sharing;
 use crate::sites::Sites;
 
 /// How long a client may take for one range.
 const READ_TIMEOUT: Duration = Duration::from_secs(3600);
-/// How long a site may take until it says whether it has the bytes. Clients wait that long for an error.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const ANSWER_BYTES_MAX: usize = 16;
 
 impl OtherSites for Sites {
@@ -36,13 +34,9 @@ impl OtherSites for Sites {
         Box::pin(async move {
             let TakenVersion { bucket, key, order, .. } = version;
             let request = encode(&AskRead { bucket, key, order, start: range.start, end: range.end });
-            for node in self.nodes_to_read_from(order).await? {
-                if let Ok(Some(recv)) = timeout(ANSWER_TIMEOUT, self.open_range(node, request.clone())).await
-                {
-                    return Ok(bytes_of(recv));
-                }
-            }
-            Err(StoreError::Elsewhere)
+            let nodes = self.nodes_to_read_from(order).await?;
+            let attempts = nodes.into_iter().map(|node| self.open_range(node, request.clone())).collect();
+            first_response(attempts).await.map(bytes_of).ok_or(StoreError::Elsewhere)
         })
     }
 
@@ -55,16 +49,9 @@ impl OtherSites for Sites {
         Box::pin(async move {
             let TakenVersion { bucket, key, order, .. } = version;
             let request = AskBody { bucket, key, order, after, start };
-            for node in self.nodes_to_read_from(order).await? {
-                if let Ok(Ok((recv, Some(list)))) =
-                    timeout(ANSWER_TIMEOUT, ask_node(self, node, &request)).await
-                    && let Some(bodies) =
-                        decode::<Vec<SentBody>>(&list).ok().filter(|bodies| !bodies.is_empty())
-                {
-                    return Ok((bodies, bytes_of(recv)));
-                }
-            }
-            Err(StoreError::Elsewhere)
+            let nodes = self.nodes_to_read_from(order).await?;
+            let attempts = nodes.into_iter().map(|node| self.open_stored(node, &request)).collect();
+            first_response(attempts).await.ok_or(StoreError::Elsewhere)
         })
     }
 
@@ -77,29 +64,23 @@ impl OtherSites for Sites {
         Box::pin(self.forward_to(to, request, body))
     }
 
-    fn share(
-        &self,
-        bucket: String,
-        to: Vec<String>,
-        document: Option<Bytes>,
-    ) -> BoxFuture<'_, Result<(), StoreError>> {
-        Box::pin(async move {
-            let wanted = Sharing {
-                bucket,
-                to,
-                writes_anywhere: None,
-                loses_changes: false,
-                deletions_max: None,
-                document,
-            };
-            match Sites::share(self, wanted).await {
-                Ok(_) => Ok(()),
-                Err(SitesError::Store(error)) => Err(error),
-                Err(SitesError::NoSuchSite) => Err(Rejection::NoSuchPeer.into()),
-                Err(SitesError::NotHandedOver { site }) => Err(StoreError::NotHandedOver { site }),
-                Err(error) => Err(StoreError::Unavailable { reason: error.to_string() }),
-            }
-        })
+    fn share(&self, wanted: OwnersSharing) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move { self.share_for_owner(wanted).await.map(drop).map_err(for_client) })
+    }
+
+    fn set_writes(&self, bucket: BucketId, is_anywhere: bool) -> BoxFuture<'_, Result<(), StoreError>> {
+        let sites = self.clone();
+        let task = Box::pin(async move { sites.set_writes_now(bucket, is_anywhere).await });
+        Box::pin(async move { self.finish(task).await.map_err(for_client) })
+    }
+}
+
+fn for_client(error: SitesError) -> StoreError {
+    match error {
+        SitesError::Store(error) => error,
+        SitesError::NoSuchSite => Rejection::NoSuchPeer.into(),
+        SitesError::NotHandedOver { site } => StoreError::NotHandedOver { site },
+        error => StoreError::Unavailable { reason: error.to_string() },
     }
 }
 
@@ -112,6 +93,12 @@ impl Sites {
             .iter()
             .map(|(site, record)| in_turn(record, order).map(|node| NodeId::at_site(*site, node)));
         Ok(nodes.flatten().collect())
+    }
+
+    async fn open_stored(&self, node: NodeId, request: &AskBody) -> Option<(Vec<SentBody>, ObjectStream)> {
+        let (recv, list) = ask_node(self, node, request).await.ok()?;
+        let bodies = decode::<Vec<SentBody>>(&list?).ok().filter(|bodies| !bodies.is_empty())?;
+        Some((bodies, bytes_of(recv)))
     }
 
     /// None if the node cannot be reached, or does not have the bytes.

@@ -12,7 +12,7 @@ use mucura_metadata::stewards::{self, Statement, statement_for};
 use mucura_metadata::{
     Acknowledged, DirectoryChanges, ExecuteError, HoldsVersions, Recipient, Scope, View, WithLineages,
     changes_after, copy_notes_for, directory_after, directory_page, exchange, followed_directory,
-    is_handed_over, is_searching, missing_body, missing_bytes, page, peers, scope, whole_through,
+    is_handed_over, is_searching, lacks_data, missing_bytes, page, peers, scope, whole_through,
 };
 use mucura_store::{ObjectStream, SentBody};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -212,13 +212,12 @@ impl ServeSites {
     }
 
     async fn lacks_body(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
-        let AskVersion { bucket, order, .. } = decode(request)?;
+        let AskVersion { bucket, key, order } = decode(request)?;
         self.0.check_shared(bucket, peer).await?;
         // Another node of this site may have got the bytes just now.
         self.0.inner().consensus.linearize(ANSWER).await?;
         // A rebuilt site may still find them on its drives.
-        let lacks =
-            move |view: &dyn View| Ok(missing_body(view, bucket, order)?.is_some() && !is_searching(view)?);
+        let lacks = move |view: &dyn View| Ok(lacks_data(view, bucket, &key, order)? && !is_searching(view)?);
         Ok(encode(&self.0.read(lacks).await?))
     }
 

@@ -5,12 +5,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
-use mucura_metadata::{
-    BucketChange, ChangeBucket, Completion, PeerRecord, REPLICATION_DOCUMENT_BYTES_MAX, RecallVersions,
-    Rejection, Replication, ReplicationDocument, SetReplicationDocument, WritingSites, bucket_by_id,
-    format_version, is_handed_over, last_directory_change, peers, recallable_versions,
+use mucura_metadata::keeping::{
+    KeepingChange, KeepingRefusal, SiteChoice, agreed_sites, is_complete_at_keeper, keeping, site_choice,
 };
-use mucura_store::StoreError;
+use mucura_metadata::stewards::statement_of;
+use mucura_metadata::{
+    BucketChange, ChangeBucket, ChangeKeeping, ChooseSites, Command, Completion, PeerRecord,
+    REPLICATION_DOCUMENT_BYTES_MAX, RecallVersions, Rejection, Replication, ReplicationDocument,
+    SetReplicationDocument, View, WritingSites, bucket_by_id, format_version, is_handed_over,
+    last_directory_change, peers, recallable_versions, site_name,
+};
+use mucura_store::{OwnersSharing, StoreError};
 use mucura_types::{BucketId, NodeId, SiteId};
 use tokio::time::{Instant, sleep};
 
@@ -22,7 +27,7 @@ use crate::sites::{PROPOSE, Sites, find};
 const HAND_OVER: Duration = Duration::from_secs(20);
 pub(crate) const ANSWER: Duration = Duration::from_secs(5);
 /// How many keys another site may empty within ten minutes, if the operator says nothing.
-const DELETIONS_MAX: u64 = 10_000;
+pub(crate) const DELETIONS_MAX: u64 = 10_000;
 /// The background job that gives up lost versions may remove them again while they are put back.
 const RECALL_ATTEMPTS: usize = 5;
 /// The pause between two questions.
@@ -43,6 +48,23 @@ pub struct Sharing {
     pub deletions_max: Option<u64>,
     /// The replication configuration in which a client asks for this, to be read back as it is.
     pub document: Option<Bytes>,
+    /// The prefixes that the sites `to` are to keep, in place of the present marks; `None` for the whole bucket.
+    pub prefixes: Option<Vec<Bytes>>,
+}
+
+impl Sharing {
+    /// Gives the whole bucket to these sites, and changes no other setting.
+    pub fn to(bucket: String, to: Vec<String>) -> Self {
+        Self {
+            bucket,
+            to,
+            writes_anywhere: None,
+            loses_changes: false,
+            deletions_max: None,
+            document: None,
+            prefixes: None,
+        }
+    }
 }
 
 /// How a bucket is shared.
@@ -53,6 +75,10 @@ pub struct Shared {
     pub writes_anywhere: bool,
     /// The names of the sites that no longer get the bucket. They keep a detached copy.
     pub detached: Vec<String>,
+}
+
+fn refused(refusal: KeepingRefusal) -> SitesError {
+    StoreError::from(Rejection::Keeping(refusal)).into()
 }
 
 impl Sites {
@@ -77,17 +103,35 @@ impl Sites {
     }
 
     async fn share_now(&self, wanted: &Sharing) -> Result<Shared, SitesError> {
-        let name = wanted.bucket.clone();
-        let (known, record) =
-            self.read(move |view| Ok((peers(view)?, metadata::bucket(view, &name)?))).await?;
+        let (name, home) = (wanted.bucket.clone(), self.inner().site);
+        let (known, agreed, record) = self
+            .read(move |view| Ok((peers(view)?, agreed_sites(view, home)?, metadata::bucket(view, &name)?)))
+            .await?;
         let record = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
-        let home = self.inner().site;
+        // The names of the sites and their agreement are those that the home site knows, so the request goes there first.
+        if let Some(other) = record.replication.as_ref().filter(|it| it.home != home) {
+            let (other, is_detached) = (other.home, other.is_detached());
+            let home = self.read(move |view| site_name(view, other)).await?;
+            let refusal =
+                if is_detached { Rejection::Detached } else { Rejection::ManagedElsewhere { home } };
+            return Err(StoreError::from(refusal).into());
+        }
+        if wanted.prefixes.is_some() && agreed.is_empty() {
+            return Err(refused(KeepingRefusal::NoAgreement));
+        }
         let had = record.replication.as_ref().map(|before| before.sites.clone()).unwrap_or_default();
         let mut sites = vec![home];
         for wanted in &wanted.to {
             sites.push(find(&known, wanted)?.0);
         }
-        if wanted.to.is_empty() && (wanted.writes_anywhere.is_some() || wanted.deletions_max.is_some()) {
+        if let Some(site) = sites[1..].iter().find(|site| wanted.prefixes.is_some() && !agreed.contains(site))
+        {
+            let site = known.get(site).map(|peer| peer.name.clone()).unwrap_or_default();
+            return Err(refused(KeepingRefusal::NotAgreed { site }));
+        }
+        let keeps_sites =
+            wanted.to.is_empty() && (wanted.writes_anywhere.is_some() || wanted.deletions_max.is_some());
+        if keeps_sites {
             sites.extend(&had);
         }
         // The answer names the sites in the order in which they were given.
@@ -98,7 +142,7 @@ impl Sites {
         let detached = names(&had.iter().copied().filter(|site| !sites.contains(site)).collect::<Vec<_>>());
         sites.sort_unstable();
         sites.dedup();
-        let before = record.replication.filter(|before| before.has_peers() && before.home == home);
+        let before = record.replication.filter(|before| before.has_peers());
         let before = before.map(|before| Replication { writes: before.writes.without_move(), ..before });
         let deletions_max = wanted
             .deletions_max
@@ -109,6 +153,9 @@ impl Sites {
             matches!(before.writes, WritingSites::Any | WritingSites::Returning { writes_anywhere: true })
         });
         let writes_anywhere = wanted.writes_anywhere.unwrap_or(could);
+        if before.is_some() && !detached.is_empty() && !wanted.loses_changes {
+            self.wait_for_keeper(record.id, &sites).await?;
+        }
         if let Some(before) = before
             && before.writes != WritingSites::Home
             && !wanted.loses_changes
@@ -122,8 +169,31 @@ impl Sites {
         let writes = if writes_anywhere { WritingSites::Any } else { WritingSites::Home };
         let text = wanted.document.clone().filter(|text| text.len() <= REPLICATION_DOCUMENT_BYTES_MAX);
         let document = text.map(|text| ReplicationDocument { sites: sites.clone(), text });
-        let is_document_outdated = wanted.document.is_some() || sites != had;
-        self.change_sites(record.id, Replication { sites, home, epoch: 0, writes, deletions_max }).await?;
+        let is_document_outdated = wanted.document.is_some() || wanted.prefixes.is_some() || sites != had;
+        let (bucket, has_all_agreed) = (record.id, agreed.iter().all(|site| sites.contains(site)));
+        let choose = |choice| self.propose(ChooseSites { bucket, choice, by_operator: false });
+        if !keeps_sites && !has_all_agreed {
+            // This comes first, or the background job would add the other sites again.
+            choose(SiteChoice::Listed).await?;
+        }
+        let added = Vec::from_iter(sites.iter().copied().filter(|site| *site != home && !had.contains(site)));
+        if !added.is_empty() {
+            self.set_marks(bucket, wanted).await?;
+            self.wait_for_formats(bucket, added).await?;
+        }
+        let change = BucketChange::Replication(Replication {
+            sites: sites.clone(),
+            home,
+            epoch: 0,
+            writes,
+            deletions_max,
+        });
+        self.change_sites(bucket, sites, ChangeBucket { bucket, change }.into()).await?;
+        // Also after the change, because the background job may have given the bucket a keeper meanwhile.
+        self.set_marks(bucket, wanted).await?;
+        if !keeps_sites && has_all_agreed && !agreed.is_empty() {
+            choose(SiteChoice::Automatic).await?;
+        }
         if is_document_outdated && self.read(format_version).await? >= 2 {
             self.propose(SetReplicationDocument { bucket: record.id, document }).await?;
         }
@@ -131,6 +201,87 @@ impl Sites {
             self.give_up_soon();
         }
         Ok(Shared { to, writes_anywhere, detached })
+    }
+
+    async fn set_marks(&self, bucket: BucketId, wanted: &Sharing) -> Result<(), SitesError> {
+        let change = match &wanted.prefixes {
+            _ if wanted.to.is_empty() => return Ok(()),
+            Some(prefixes) => KeepingChange::Only(prefixes.clone()),
+            None => {
+                self.inner().consensus.linearize(ANSWER).await?;
+                if self.read(move |view| keeping(view, bucket)).await?.is_none() {
+                    return Ok(());
+                }
+                KeepingChange::Mark { prefix: Bytes::new(), is_kept: true }
+            }
+        };
+        self.propose(ChangeKeeping { bucket, change }).await
+    }
+
+    /// A site that was linked just now has not yet shown that it knows keepers. One that never does is refused afterwards.
+    async fn wait_for_formats(&self, bucket: BucketId, sites: Vec<SiteId>) -> Result<(), SitesError> {
+        let deadline = Instant::now() + HAND_OVER;
+        for site in sites {
+            let is_unknown = move |view: &dyn View| {
+                Ok(keeping(view, bucket)?.is_some() && statement_of(view, site)?.is_none())
+            };
+            while Instant::now() < deadline && self.read(is_unknown).await? {
+                sleep(REST).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until the keeper has all data, because the sites that leave may have the only copy of some.
+    async fn wait_for_keeper(&self, bucket: BucketId, staying: &[SiteId]) -> Result<(), SitesError> {
+        let (own, deadline) = (self.inner().site, Instant::now() + HAND_OVER);
+        self.inner().consensus.linearize(ANSWER).await?;
+        let Some(keeper) = self.read(move |view| keeping(view, bucket)).await?.map(|it| it.keeper) else {
+            return Ok(());
+        };
+        let site = self.read(move |view| site_name(view, keeper)).await?;
+        if !staying.contains(&keeper) {
+            return Err(refused(KeepingRefusal::KeeperLeaves { site }));
+        }
+        while !self.read(move |view| is_complete_at_keeper(view, own, bucket)).await? {
+            if Instant::now() >= deadline {
+                return Err(SitesError::KeeperLacksData { site });
+            }
+            sleep(REST).await;
+        }
+        Ok(())
+    }
+
+    /// What the owner's replication configuration asks for. With one space, a bucket without one has its names at all sites.
+    pub(crate) async fn share_for_owner(&self, wanted: OwnersSharing) -> Result<Shared, SitesError> {
+        let (OwnersSharing { bucket, mut sites, mut prefixes, document }, own) = (wanted, self.inner().site);
+        if sites.is_empty() {
+            let name = bucket.clone();
+            let agreed = self.read(move |view| match metadata::bucket(view, &name)? {
+                Some(it)
+                    if it.owner.site() != SiteId(0)
+                        && site_choice(view, own, it.id)? != SiteChoice::Restricted =>
+                {
+                    agreed_sites(view, own)
+                }
+                _ => Ok(Vec::new()),
+            });
+            sites.extend(agreed.await?.iter().map(SiteId::to_string));
+            prefixes = (!sites.is_empty()).then(Vec::new);
+        }
+        self.share(Sharing { document, prefixes, ..Sharing::to(bucket, sites) }).await
+    }
+
+    /// Has a bucket accept writes at all its sites, or only here once every site has all changes.
+    pub(crate) async fn set_writes_now(&self, bucket: BucketId, is_anywhere: bool) -> Result<(), SitesError> {
+        self.inner().consensus.linearize(ANSWER).await?;
+        let record = self.read(move |view| bucket_by_id(view, bucket)).await?;
+        let Some(before) = record.and_then(|record| record.replication) else { return Ok(()) };
+        if !is_anywhere {
+            self.collect_writes(bucket, before.clone(), true, &before.sites).await?;
+        }
+        let writes = if is_anywhere { WritingSites::Any } else { WritingSites::Home };
+        self.change_sharing(bucket, Replication { writes, ..before }).await
     }
 
     /// Stops the writes at other sites, and waits until those of the sites `ending` have arrived. If they do not,
@@ -155,14 +306,19 @@ impl Sites {
         collected
     }
 
-    /// Sets the sites of a bucket, after putting back the lost versions that they may have the data of.
-    async fn change_sites(&self, bucket: BucketId, new: Replication) -> Result<(), SitesError> {
+    /// Executes a command that gives a bucket these sites, after putting back the lost versions that they may have the data of.
+    pub(crate) async fn change_sites(
+        &self,
+        bucket: BucketId,
+        sites: Vec<SiteId>,
+        command: Command,
+    ) -> Result<(), SitesError> {
         for _ in 0..RECALL_ATTEMPTS {
-            match self.change_sharing(bucket, new.clone()).await {
-                Err(SitesError::Store(StoreError::Rejected(Rejection::OutOfTurn))) => {}
-                done => return done,
+            match self.inner().store.about_sites(command.clone(), Instant::now() + PROPOSE).await {
+                Err(StoreError::Rejected(Rejection::OutOfTurn)) => {}
+                done => return Ok(done.map(drop)?),
             }
-            for &site in &new.sites {
+            for &site in &sites {
                 if !self.scan(move |view| recallable_versions(view, bucket, site, 1)).await?.is_empty() {
                     let (store, recall) = (&self.inner().store, RecallVersions { bucket, site });
                     while store.about_sites(recall.clone(), Instant::now() + PROPOSE).await?

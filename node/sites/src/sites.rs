@@ -107,6 +107,8 @@ impl Sites {
         sites.0.store.run(move || crate::stewards::MergeWhilePaused { sites: merger.clone(), turn: 0 });
         let fetcher = sites.clone();
         sites.0.store.run(move || FetchBodies::new(fetcher.clone()));
+        let spreader = sites.clone();
+        sites.0.store.run(move || crate::spread::SpreadNames::new(spreader.clone()));
         let limiter = sites.clone();
         sites.0.store.run(move || LimitFeeds(limiter.clone()));
         let auditor = sites.clone();

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, try_join_all};
 use mucura_metadata::accounts::has_entries_between;
+use mucura_metadata::keeping::keeping;
 use mucura_metadata::stewards::{self, managing_site, may_have, statement_of};
 use mucura_metadata::usual_homes::usual_home;
 use mucura_metadata::{
@@ -40,6 +41,8 @@ pub struct SwitchoverPlan {
     pub buckets: Vec<String>,
     /// The buckets that the other site has no replica of.
     pub unreplicated: Vec<String>,
+    /// Those of `buckets` of which the other site keeps only the marked folders.
+    pub partly_kept: Vec<String>,
     /// The names of the sites whose accounts move.
     pub accounts: Vec<String>,
     /// The names of the sites whose accounts stay, because the other site has an older release or is not linked with them.
@@ -184,6 +187,8 @@ fn plan(view: &dyn View, own: SiteId, to: SiteId, is_failback: bool) -> Result<S
             None => !is_failback,
         };
         if is_due && replication.is_some_and(|it| it.includes(to)) && is_accepted_by(view, to, bucket.id)? {
+            let is_partial = keeping(view, bucket.id)?.is_some_and(|it| it.keeper == own && !it.is_whole());
+            plan.partly_kept.extend(is_partial.then(|| name.clone()));
             plan.buckets.push(name);
             plan.records.push(bucket);
         } else if is_due {

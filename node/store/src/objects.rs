@@ -10,6 +10,7 @@ pub(crate) mod events;
 pub(crate) mod folder_rename;
 pub(crate) mod forwarding;
 pub(crate) mod imports;
+pub(crate) mod keeper;
 mod large_file;
 pub(crate) mod object;
 pub(crate) mod operations;

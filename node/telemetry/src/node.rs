@@ -74,6 +74,9 @@ pub struct OtherSiteSample {
     pub behind_bytes: u64,
     /// Buckets whose changes of that site wait for an operator, because it deletes so much.
     pub held_buckets: u64,
+    /// Of the buckets whose keeper it is, the bytes that this site stores, and those that it does not.
+    pub kept_bytes: u64,
+    pub far_bytes: u64,
 }
 
 /// The state of the site, as one node sees it.
@@ -171,6 +174,8 @@ pub(crate) struct NodeGauges {
     site_behind: IntGaugeVec,
     site_behind_bytes: IntGaugeVec,
     site_held: IntGaugeVec,
+    site_kept_bytes: IntGaugeVec,
+    site_far_bytes: IntGaugeVec,
     bytes_waiting: IntGaugeVec,
     slow_drives: IntGaugeVec,
     works: WorkMetrics,
@@ -330,6 +335,16 @@ impl NodeGauges {
                 "Bytes of object data that the other site does not have yet.",
                 "site",
             )?,
+            site_kept_bytes: many(
+                "mucura_site_kept_bytes",
+                "Bytes that this site stores of the buckets whose keeper is the other site.",
+                "site",
+            )?,
+            site_far_bytes: many(
+                "mucura_site_far_bytes",
+                "Bytes of those buckets that this site lists, and reads from the other site.",
+                "site",
+            )?,
             site_held: many(
                 "mucura_site_held_buckets",
                 "Buckets whose replication is paused after a mass deletion at the other site.",
@@ -451,7 +466,14 @@ impl NodeGauges {
         for (spare, stripes) in now.site.iter().flat_map(|site| &site.stripes_by_spare) {
             self.by_spare.with_label_values(&[&spare.to_string()]).set(gauge(*stripes));
         }
-        for gauges in [&self.site_connected, &self.site_behind, &self.site_behind_bytes, &self.site_held] {
+        for gauges in [
+            &self.site_connected,
+            &self.site_behind,
+            &self.site_behind_bytes,
+            &self.site_held,
+            &self.site_kept_bytes,
+            &self.site_far_bytes,
+        ] {
             gauges.reset();
         }
         for site in &now.other_sites {
@@ -459,6 +481,8 @@ impl NodeGauges {
             self.site_connected.with_label_values(&label).set(i64::from(site.connected));
             self.site_behind_bytes.with_label_values(&label).set(gauge(site.behind_bytes));
             self.site_held.with_label_values(&label).set(gauge(site.held_buckets));
+            self.site_kept_bytes.with_label_values(&label).set(gauge(site.kept_bytes));
+            self.site_far_bytes.with_label_values(&label).set(gauge(site.far_bytes));
             if let Some(behind_s) = site.behind_s {
                 self.site_behind.with_label_values(&label).set(gauge(behind_s));
             }

@@ -153,6 +153,21 @@ pub(crate) enum Ask {
     Share {
         with: Vec<String>,
     },
+    /// As `Share`, and these sites keep only the keys with the prefix.
+    SharePrefix {
+        with: Vec<String>,
+        prefix: &'static str,
+    },
+    /// Agree to one space with another site.
+    OneSpace {
+        with: String,
+    },
+    /// Have all sites keep the keys with a prefix, or only the keeper.
+    Mark {
+        prefix: String,
+        is_kept: bool,
+    },
+    Marks,
     /// Make this site the home of the buckets of another one, though that may live.
     TakeOver {
         of: String,
@@ -209,6 +224,7 @@ pub(crate) enum Reply {
     Inventory(Inventory),
     Versions(Vec<ListedVersion>),
     Pending(usize),
+    Marks(mucura_store::KeptFolders),
     Tagging(Option<Bytes>),
     Invitation(String),
     /// What a request about tenants has made or found.

@@ -44,6 +44,9 @@ object! {
         pub pending: Vec<String>,
         /// Those of them that have paused the bucket's replication after a mass deletion.
         pub paused_at: Vec<String>,
+        /// Those of them at which the owner's quota as a guest is used up.
+        #[serde(default)]
+        pub quota_full_at: Vec<String>,
         /// The sites that have lost its data, and fetch it again.
         pub damaged_at: Vec<String>,
     }
@@ -66,6 +69,7 @@ call!(LocateFiles => FileLocations, POST, Operator, {
         stored_at: vec!["lyon".to_owned()],
         pending: vec!["beijing".to_owned()],
         paused_at: Vec::new(),
+        quota_full_at: Vec::new(),
         damaged_at: Vec::new(),
     };
     let site = UnreachableSite { site: "beijing".to_owned(), in_sync: Some("2026-12-23T19:00:00.000Z".to_owned()) };

@@ -3,6 +3,7 @@
 use http::Method;
 
 use crate::call::{Call, Declaration, Role};
+use crate::calls::one_space::KeptBucket;
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ListLosses>()];
@@ -29,6 +30,10 @@ object! {
         /// The buckets of lost sites of which this site had no replica. Only the first page has them.
         #[serde(default)]
         pub buckets: Vec<LostBucket>,
+        /// The buckets of which this site has become the keeper, with files whose data only a lost site had. These files stay
+        /// listed until `PurgeLostFiles`. Only the first page has them.
+        #[serde(default)]
+        pub incomplete: Vec<KeptBucket>,
         /// The object versions that were removed because their data never arrived.
         pub objects: Vec<LostObject>,
         /// The continuation token for the next call; `null` if there is nothing more.
@@ -150,6 +155,11 @@ impl Call for ListLosses {
             settings: vec![setting],
             accounts,
             buckets,
+            incomplete: vec![KeptBucket {
+                is_keeper: true,
+                keeper: "beijing".to_owned(),
+                ..KeptBucket::example()
+            }],
             objects: vec![object],
             place: None,
         };

@@ -31,6 +31,9 @@ object! {
         pub buckets: Vec<String>,
         /// The buckets that it has no replica of. They cannot be read there while this site is down.
         pub unreplicated: Vec<String>,
+        /// The buckets of which it keeps only the marked folders. Their other files cannot be read while this site is down.
+        #[serde(default)]
+        pub partly_kept: Vec<String>,
         /// The names of the sites whose users and groups it will manage.
         pub accounts: Vec<String>,
         /// The names of the sites whose users and groups stay here, because one of the two sites is below format version 15,
@@ -44,6 +47,7 @@ call!(PlanSwitchover => SwitchoverPlan, POST, Operator, {
         to: "beijing".to_owned(),
         buckets: vec!["runs".to_owned(), "user-alice".to_owned()],
         unreplicated: vec!["user-bob".to_owned()],
+        partly_kept: vec!["user-alice".to_owned()],
         accounts: vec!["lyon".to_owned()],
         immovable_accounts: Vec::new(),
     };

@@ -12,7 +12,7 @@ use mucura_s3::front_end::{
 };
 use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, check_new_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{COPIES_AT_ONCE, FolderFile, NameClash, StoreError, Verdict};
+use mucura_store::{COPIES_AT_ONCE, FolderFile, Keeper, NameClash, StoreError, Verdict};
 
 use crate::files::Files;
 use crate::path::{denied, invalid};
@@ -38,6 +38,9 @@ pub struct FolderMove<'a> {
 #[derive(Default)]
 struct Survey {
     keys: u64,
+    /// The site that renames the folder if it has files whose data is not here.
+    keeper: Option<Keeper>,
+    needs_keeper: bool,
     copies: usize,
     copied_bytes: u64,
     largest_copy: u64,
@@ -134,7 +137,13 @@ impl FolderMove<'_> {
         let shares_follow = may(Action::GetObject, self.to)?;
         let (is_conditional, stamp) = (self.is_conditional, self.stamp);
         let begin = BeginFolderRename { rename, is_conditional, stamp, shares_follow, page: None };
-        match call.store().rename_folder(begin, &Authority(files.s3().clone())).await {
+        let renamed = match survey.keeper.filter(|_| survey.needs_keeper) {
+            Some(keeper) => {
+                call.store().at_keeper(&keeper, &call.origin(), (begin, 0)).await.map(|it| it.left)
+            }
+            None => call.store().rename_folder(begin, &Authority(files.s3().clone())).await,
+        };
+        match renamed {
             Ok(left) => check_complete(left),
             Err(StoreError::Rejected(Rejection::PreconditionFailed)) if stamp.is_none() => {
                 Err(destination_exists())
@@ -145,7 +154,9 @@ impl FolderMove<'_> {
 
     /// Checks every key of the folder, with one page in memory at a time.
     async fn survey(&self, call: &Call<'_>, bucket: &Granted<Bucket>) -> Result<Survey, Failure> {
-        let (mut survey, mut after) = (Survey::default(), Some(Bytes::new()));
+        let keeper =
+            call.store().keeper(bucket.record.id, &call.origin()).await?.filter(|_| !self.is_conditional);
+        let (mut survey, mut after) = (Survey { keeper, ..Survey::default() }, Some(Bytes::new()));
         while let Some(last) = after.take() {
             let query = ListQuery {
                 prefix: self.from.to_owned().into(),
@@ -176,7 +187,11 @@ impl FolderMove<'_> {
         match call.decide_on_move(bucket, (key, &file.info), &new_key)? {
             Verdict::Rename => return Ok(()),
             Verdict::Denied => return Err(ErrorCode::AccessDenied.into()),
-            Verdict::Copy => {}
+            Verdict::RenameElsewhere if survey.keeper.is_some() => {
+                survey.needs_keeper = true;
+                return Ok(());
+            }
+            Verdict::RenameElsewhere | Verdict::Copy => {}
         }
         refuse_customer_key(key, record)?;
         survey.copies += 1;

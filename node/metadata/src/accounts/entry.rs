@@ -137,6 +137,10 @@ kinds! {
     LinkSecret = 48, Local, false;
     /// Named by the access key.
     ComputerRenames = 49, Local, false;
+    /// The subject is a site, and the name is the number of its peer.
+    OneSpace = 50, Home, false;
+    /// The subject is a site that is or was the bucket's home, and the name is the id of the bucket.
+    SiteChoice = 51, Home, true;
 }
 
 impl Kind {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::computer::{Computer, Deletions, OfferedMount, RenameChecks, ScopedDeletions};
 use super::entry::Kind;
 use super::history::History;
+use crate::keeping::SiteChoice;
 use crate::shares::Anchor;
 use crate::usage::{HomeQuota, Quota, Rate};
 use crate::usual_homes::UsualHome;
@@ -97,6 +98,8 @@ pub enum Value {
     History(History),
     LinkSecret,
     ComputerRenames(Box<RenameChecks>),
+    OneSpace(bool),
+    SiteChoice(SiteChoice),
 }
 
 impl Value {
@@ -151,6 +154,8 @@ impl Value {
             Self::History(_) => Kind::History,
             Self::LinkSecret => Kind::LinkSecret,
             Self::ComputerRenames(_) => Kind::ComputerRenames,
+            Self::OneSpace(_) => Kind::OneSpace,
+            Self::SiteChoice(_) => Kind::SiteChoice,
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::record::{
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage::{CEILINGS_FORMAT_VERSION, has_protected_trash};
-use crate::{accounts, folders, imports, keys, search};
+use crate::{accounts, folders, imports, keeping, keys, search};
 
 /// The most uploads under way that a deletion of their bucket aborts.
 const UPLOADS_ABORTED_MAX: usize = 1000;
@@ -137,6 +137,7 @@ pub(crate) fn remove(
     }
     rows.remove_bucket(name, bucket);
     search::forget_renames(bucket.id, rows);
+    keeping::forget(bucket, rows)?;
     let was_imported = imports::forget(bucket.id, rows)?;
     if bucket.replication.is_some() {
         let record = ScopeRecord { is_leftover: true, ..ScopeRecord::default() };
@@ -156,7 +157,7 @@ fn check_not_importing(bucket: BucketId, rows: &Overlay<'_>) -> Decided {
 }
 
 /// The settings of a bucket are changed at its home, which tells the other sites.
-fn check_home(bucket: &BucketRecord, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
+pub(crate) fn check_home(bucket: &BucketRecord, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
     match &bucket.replication {
         Some(replication) if replication.is_detached() => Err(Rejection::Detached.into()),
         Some(Replication { home, .. }) if *home != stamps.site() => {
@@ -223,6 +224,7 @@ pub(crate) fn apply_change(
         }
         BucketChange::Replication(new) => {
             check_replication(new, stamps.site())?;
+            keeping::check_sites(&bucket, new, stamps.site(), rows)?;
             let leaves = |site: &SiteId| !new.sites.contains(site);
             if query::is_incomplete(rows, id)?
                 && bucket.replication.as_ref().is_some_and(|before| before.sites.iter().any(leaves))

@@ -12,6 +12,7 @@ use mucura_types::{BucketId, Order, SiteId, Timestamp};
 use crate::changes;
 use crate::decide::{Decided, bucket, check_text, feed};
 use crate::execute::ExecuteError;
+use crate::keeping::{self, KeepingRefusal};
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query::{self, COPY_NOTES_MAX};
@@ -108,8 +109,9 @@ fn detach(name: &str, copy: &BucketRecord, stamps: &Stamps, rows: &Overlay<'_>) 
     }
     let record = ScopeRecord { comparison: None, brake: Brake::default(), ..query::scope(rows, scope)? };
     rows.put(keys::scope(scope), &record);
-    let replication = Some(Replication { sites: vec![stamps.site()], ..before.clone() });
-    rows.put_bucket(name, &BucketRecord { replication, ..copy.clone() });
+    let replication = Replication { sites: vec![stamps.site()], ..before.clone() };
+    keeping::note_sites(copy.id, &replication, stamps.site(), rows)?;
+    rows.put_bucket(name, &BucketRecord { replication: Some(replication), ..copy.clone() });
     Ok(())
 }
 
@@ -156,6 +158,10 @@ pub(crate) fn refuse(bucket: BucketId, stamps: &Stamps, rows: &Overlay<'_>) -> D
     {
         let home = copy.replication.as_ref().map(|replication| replication.home);
         let from = home.filter(|home| *home != stamps.site()).ok_or(Rejection::NotIncoming)?;
+        if !copy.is_detached() && keeping::keeping(rows, bucket)?.is_some_and(|it| it.keeper == stamps.site())
+        {
+            return Err(KeepingRefusal::KeeperLeaves { site: query::site_name(rows, stamps.site())? }.into());
+        }
         let is_offered = !copy.is_detached() || record.as_ref().is_some_and(|known| known.is_offered);
         detach(&name, &copy, stamps, rows)?;
         let name = record.map_or(name, |known| known.name);

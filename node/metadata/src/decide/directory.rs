@@ -20,7 +20,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
-use crate::{accounts, changes, remote_buckets, stewards};
+use crate::{accounts, changes, keeping, remote_buckets, stewards};
 
 /// The longest name of a bucket that S3 clients accept.
 const BUCKET_NAME_LEN_MAX: usize = 63;
@@ -63,8 +63,9 @@ pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
     // Users come before what belongs to them, and go after it.
     let mut items: Vec<&SentItem> = changes.items.iter().collect();
     items.sort_by_cached_key(|item| item.item());
-    let (versions, items): (Vec<_>, Vec<_>) =
-        items.into_iter().partition(|item| matches!(item, SentItem::AccountVersion { .. }));
+    let (versions, items): (Vec<_>, Vec<_>) = items
+        .into_iter()
+        .partition(|item| matches!(item, SentItem::AccountVersion { .. } | SentItem::Keeping { .. }));
     let (new, gone): (Vec<_>, Vec<_>) = items.into_iter().partition(|item| item.exists());
     // A site that hands a bucket over tells its documents along with that, and does not decide over them afterwards.
     let is_document = |item: &&SentItem| matches!(item.item(), DirectoryItem::Document { .. });
@@ -193,6 +194,13 @@ fn replace(item: &SentItem, source: &Source, stamps: &mut Stamps, rows: &Overlay
         }
         SentItem::AccountVersion { item, version } => {
             Ok(stewards::take_version(item, version, &source.origins, rows)?)
+        }
+        SentItem::Keeping { bucket, keeping: sent } => {
+            // Each site passes it on. Its peers then have it before any acknowledgement that leaves out far versions.
+            if keeping::take(*bucket, from, sent, stamps.site(), rows)? {
+                changes::announce(item.item(), stamps, rows)?;
+            }
+            Ok(())
         }
         SentItem::Bucket { bucket, record } => {
             let had_to_announce = must_announce(*bucket, stamps.site(), rows)?;
@@ -352,7 +360,12 @@ fn replace_bucket(
     if !is_later && before.as_ref().is_some_and(|(_, record)| !is_home(record, from)) {
         return Ok(());
     }
-    let named = named.filter(|named| is_later || is_home(&named.record, from));
+    // The new home site sent this before it became that, and a third site has reported the move meanwhile.
+    let is_outdated = !is_later && named.is_some_and(|named| !is_home(&named.record, from));
+    if is_outdated && rows.format_version() >= keeping::FORMAT_VERSION {
+        return Ok(());
+    }
+    let named = named.filter(|_| !is_outdated);
     let is_attached = before.as_ref().is_some_and(|(_, record)| !record.is_detached());
     if let Some(named) = named.filter(|_| !is_attached)
         && let Some(replication) = &named.record.replication

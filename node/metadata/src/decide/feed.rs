@@ -41,6 +41,9 @@ pub(super) fn change_sites(
         record.found_all(stamps);
     }
     rows.put(keys::scope(scope), &record);
+    if before.is_none_or(|before| before.sites != after.sites) {
+        crate::keeping::note_sites(bucket, after, stamps.site(), rows)?;
+    }
     Ok(())
 }
 

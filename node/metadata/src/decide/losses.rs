@@ -28,7 +28,7 @@ const PREVIOUS_BYTES_MAX: usize = 24 << 10;
 const RECALLED_MAX: usize = 256;
 
 /// Removes a version whose data no reachable site has, and makes the version that it had replaced current again.
-pub(super) fn remove_version(
+pub(crate) fn remove_version(
     bucket: &BucketRecord,
     key: &Bytes,
     (order, version): (Order, VersionRecord),

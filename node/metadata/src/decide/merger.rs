@@ -15,6 +15,7 @@ use crate::decide::object::check_attributes;
 use crate::decide::version::Slot;
 use crate::decide::{Decided, Refused, exchange, feed, missing, trash};
 use crate::execute::ExecuteError;
+use crate::keeping::{Keeping, keeping};
 use crate::keys;
 use crate::merge::{Context, Dot, Taken};
 use crate::overlay::Overlay;
@@ -195,6 +196,7 @@ struct Merger<'a> {
     young: YoungFiles,
     /// Whether the log holds the lineages of the sent versions. Otherwise every node must ignore them.
     has_lineages: bool,
+    keeping: Option<Keeping>,
 }
 
 impl<'a> Merger<'a> {
@@ -230,6 +232,7 @@ impl<'a> Merger<'a> {
             replaced: ReplacedFiles::default(),
             young: YoungFiles::at(stamps.timestamp(), rows)?,
             has_lineages: false,
+            keeping: keeping(rows, bucket.id)?,
         })
     }
 
@@ -355,7 +358,7 @@ impl<'a> Merger<'a> {
                     slot.reopened(rows)?.settle_null(rows)?;
                 }
                 if self.has_lineages {
-                    rename::index_trashed((self.bucket.id, key), (order, &before), stamps, rows);
+                    rename::index_trashed((self.bucket.id, key), (order, &before), stamps, rows)?;
                     rename::claim_body(self.bucket, before.body_of(order), stamps, rows)?;
                 }
             }
@@ -376,13 +379,16 @@ impl<'a> Merger<'a> {
                 }
                 self.contested.extend(slot.newest().map(|_| key.clone()));
                 let renamed = after.lineage.renamed.as_ref().map(|renamed| renamed.body_of);
-                self.sum.bytes += if renamed.is_some() { 0 } else { after.summary.size };
+                let is_far = after.body == Body::Elsewhere
+                    && self.keeping.as_ref().is_some_and(|it| !it.wants(stamps.site(), key, order));
+                self.sum.bytes += if renamed.is_some() || is_far { 0 } else { after.summary.size };
                 if after.body == Body::Elsewhere {
                     let is_changed = after.merge.is_some();
                     let bytes =
                         if is_changed { trash::take_bytes(self.bucket.id, key, order, rows)? } else { None };
                     match bytes {
                         Some(body) => after.body = body,
+                        None if is_far => {}
                         None => {
                             missing::note(self.bucket.id, key, (order, after.summary.size), stamps, rows)?
                         }

@@ -10,7 +10,6 @@ use crate::decide::object::store_body;
 use crate::decide::version::Slot;
 use crate::decide::{losses, trash};
 use crate::execute::ExecuteError;
-use crate::keys;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query;
@@ -18,9 +17,10 @@ use crate::record::{Body, GarbageClass, MissingBody, MissingSum, PartRecord, Ver
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::sync::renew_fingerprint;
+use crate::{keeping, keys};
 
 /// Notes that the bytes of a version are to be fetched.
-pub(super) fn note(
+pub(crate) fn note(
     bucket: BucketId,
     key: &Bytes,
     (order, bytes): (Order, u64),
@@ -45,6 +45,9 @@ pub(crate) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>
     else {
         return Err(Rejection::NoSuchVersion.into());
     };
+    if keeping::guest_room(rows, stamps.site(), bucket.id)?.is_some_and(|room| !room.fits(missing.bytes)) {
+        return Err(Rejection::BytesElsewhere.into());
+    }
     let is_whole = match part {
         None => {
             version.body = store_body(body, version.summary.size, version.seal, rows)?;
@@ -119,6 +122,20 @@ pub(crate) fn give_up(
     };
     // A site that is taken for lost may come back with the bytes.
     let is_gone = sites.contains(&order.site) && query::lost_sites(rows)?.is_empty() && !bucket.is_detached();
+    if let Some(keeping) = keeping::keeping(rows, bucket.id)?.filter(|_| !bucket.is_detached()) {
+        let removes = is_gone && keeping.keeper == own;
+        if let Some(refusal) = query::refusal_of_write(rows, &bucket, false)?.filter(|_| removes) {
+            return Err(refusal.into());
+        }
+        if !missing.is_given_up || removes {
+            renew_fingerprint(stamps, rows)?;
+        }
+        // A lost keeper has the only copy of most files, and would delete them if it returned.
+        return Ok(match removes {
+            true => losses::remove_version(&bucket, key, (*order, version), stamps, rows),
+            false => mark_given_up(bucket.id, missing, rows),
+        }?);
+    }
     if let Some(refusal) = query::refusal_of_write(rows, &bucket, true)?
         && (is_home || is_gone)
     {
@@ -139,13 +156,22 @@ pub(crate) fn give_up(
         slot.remove((*order, &version), stamps, rows)?;
         slot.promote_after(*order, rows)?;
         slot.reopened(rows)?.settle_null(rows)?;
-    } else if !missing.is_given_up {
-        count_out(bucket.id, &missing, rows)?;
-        let missing = MissingBody { is_given_up: true, ..missing };
-        rows.put(keys::missing_body(bucket.id, Dot::of(*order)), &missing);
+    } else {
+        mark_given_up(bucket.id, missing, rows)?;
     }
     if is_home {
         trash::bring_back_replaced(&bucket, key, (*order, &version), stamps, rows)?;
+    }
+    Ok(())
+}
+
+fn mark_given_up(bucket: BucketId, missing: MissingBody, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+    if !missing.is_given_up {
+        count_out(bucket, &missing, rows)?;
+        rows.put(
+            keys::missing_body(bucket, Dot::of(missing.order)),
+            &MissingBody { is_given_up: true, ..missing },
+        );
     }
     Ok(())
 }

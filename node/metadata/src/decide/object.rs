@@ -241,10 +241,7 @@ fn delete_version(
     slot.remove((order, &version), stamps, rows)?;
     let next = slot.promote_after(order, rows)?;
     if slot.bucket().replication.is_some() {
-        let is_elsewhere = match &next {
-            Some((order, _)) => query::missing_body(rows, slot.bucket().id, *order)?.is_some(),
-            None => false,
-        };
+        let is_elsewhere = next.as_ref().is_some_and(|(_, version)| version.body == Body::Elsewhere);
         // Another site may be deleting a version whose bytes are there alone. The new dot would keep it without them.
         if let Some(next) = next.filter(|_| !is_elsewhere) {
             // Who deleted the one above meant to have this one: a rule at another site that had not seen that must not remove
@@ -299,9 +296,7 @@ pub(crate) fn change(change: &ChangeVersion, stamps: &mut Stamps, rows: &Overlay
             return Err(Rejection::NoObjectLock.into());
         }
         // Another site may delete the version just now. The lock brings it back, and the bytes must be somewhere then.
-        VersionChange::Retention { .. } | VersionChange::LegalHold(_)
-            if query::missing_body(rows, bucket.id, order)?.is_some() =>
-        {
+        VersionChange::Retention { .. } | VersionChange::LegalHold(_) if version.body == Body::Elsewhere => {
             return Err(Rejection::BytesElsewhere.into());
         }
         VersionChange::Retention { retention, bypass } => {
@@ -456,9 +451,8 @@ pub(crate) fn renew(
     rows: &Overlay<'_>,
 ) -> Decided {
     let Some(bucket) = query::bucket_by_id(rows, bucket)? else { return Err(Rejection::NoSuchBucket.into()) };
-    let is_whole = query::missing_body(rows, bucket.id, order)?.is_none();
     match query::version_at(rows, bucket.id, key, order)? {
-        Some(version) if is_whole && bucket.replication.is_some() => {
+        Some(version) if version.body != Body::Elsewhere && bucket.replication.is_some() => {
             Slot::open(&bucket, key, rows)?.renew((order, version), stamps, rows)?;
             Ok(())
         }

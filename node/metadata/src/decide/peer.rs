@@ -19,7 +19,7 @@ use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::sync::renew_fingerprint;
 use crate::view::View;
-use crate::{accounts, remote_buckets, stewards, usual_homes};
+use crate::{accounts, keeping, remote_buckets, stewards, usual_homes};
 
 /// The most authorities that a peer may have, and the most nodes that are noted of it.
 const PEER_PARTS_MAX: usize = 64;
@@ -116,6 +116,7 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     if in_the_way > 0 {
         return Err(Rejection::SharesBuckets { count: in_the_way }.into());
     }
+    keeping::set_one_space(site, false, stamps, rows)?;
     let keeps_users = stewards::unlink(site, end == LinkEnd::Lost, stamps, rows)?;
     let mut lost = query::lost_sites(rows)?;
     if end == LinkEnd::Lost {

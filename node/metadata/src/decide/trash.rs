@@ -1,7 +1,7 @@
 //! Keeps removed versions in the trash, and restores them. Before format version 5 only replicated buckets do.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, Order, Ownership, PlantedBug, is_planted};
+use mucura_types::{BucketId, Order, Ownership, PlantedBug, SiteId, is_planted};
 
 use crate::command::Rewrap;
 use crate::decide::Decided;
@@ -21,7 +21,7 @@ use crate::reply_type::StoredVersion;
 use crate::shares::{self, ShareSet};
 use crate::site_clock::Stamps;
 use crate::usage::CEILINGS_FORMAT_VERSION;
-use crate::{operations, query, rename};
+use crate::{keeping, operations, query, rename};
 
 /// Puts a removed version into the trash, with its bytes.
 pub(super) fn keep(
@@ -56,7 +56,7 @@ pub(crate) fn empty(
                 .is_some_and(|it| hold.covers_trash(place.order, it.removed)),
             None => false,
         };
-        if !is_held && !is_needed(bucket, place, rows)? {
+        if !is_held && !is_needed(bucket, place, stamps.site(), rows)? {
             remove(bucket, place, stamps, rows)?;
         }
     }
@@ -78,16 +78,31 @@ pub(crate) fn rewrap(bucket: BucketId, place: &TrashPlace, change: &Rewrap, rows
     Ok(())
 }
 
-fn is_needed(bucket: BucketId, place: &TrashPlace, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
-    if query::newest_version(rows, bucket, &place.key)?
-        .is_some_and(|(_, version)| version.body == Body::Elsewhere)
+fn is_needed(
+    bucket: BucketId,
+    place: &TrashPlace,
+    own: SiteId,
+    rows: &Overlay<'_>,
+) -> Result<bool, ExecuteError> {
+    let Some(trashed) = query::trashed(rows, bucket, place)?.filter(has_data) else { return Ok(false) };
+    if let Some((order, version)) = query::newest_version(rows, bucket, &place.key)?
+        && version.body == Body::Elsewhere
+        && keeping::is_awaited(rows, own, bucket, order)?
     {
         return Ok(true);
     }
-    match query::trashed(rows, bucket, place)?.filter(|_| rows.format_version() >= shares::FORMAT_VERSION) {
-        Some(trashed) => rename::previous::awaits_data(bucket, trashed.version.file(place.order), rows),
-        None => Ok(false),
-    }
+    Ok(rows.format_version() >= shares::FORMAT_VERSION
+        && rename::previous::awaits_data(bucket, trashed.version.file(place.order), own, rows)?)
+}
+
+fn has_data(trashed: &TrashedVersion) -> bool {
+    trashed.version.body != Body::Elsewhere
+}
+
+/// Only the keeper can restore a version whose data is not here.
+fn restorable(bucket: BucketId, place: &TrashPlace, rows: &Overlay<'_>) -> Decided<TrashedVersion> {
+    let trashed = query::trashed(rows, bucket, place)?.ok_or(Rejection::NoSuchVersion)?;
+    if has_data(&trashed) { Ok(trashed) } else { Err(Rejection::BytesElsewhere.into()) }
 }
 
 fn remove(
@@ -124,9 +139,7 @@ pub(crate) fn restore(
     rows: &Overlay<'_>,
 ) -> Decided<StoredVersion> {
     let bucket = writable_bucket(bucket, false, rows)?;
-    let Some(trashed) = query::trashed(rows, bucket.id, place)? else {
-        return Err(Rejection::NoSuchVersion.into());
-    };
+    let trashed = restorable(bucket.id, place, rows)?;
     let slot = Slot::open(&bucket, &place.key, rows)?;
     if slot.current().is_some() {
         return Err(Rejection::PreconditionFailed.into());
@@ -146,7 +159,7 @@ pub(crate) fn restore_over(
     rows: &Overlay<'_>,
 ) -> Decided<StoredVersion> {
     let bucket = writable_bucket(bucket, false, rows)?;
-    let mut trashed = query::trashed(rows, bucket.id, place)?.ok_or(Rejection::NoSuchVersion)?;
+    let mut trashed = restorable(bucket.id, place, rows)?;
     if *to != place.key {
         trashed.version = rename::rewrapped(&trashed.version, to, wrapped_key, stamps)?;
         crate::search::note_rename(bucket.id, stamps.timestamp(), rows);
@@ -156,14 +169,15 @@ pub(crate) fn restore_over(
         return Err(Rejection::PreconditionFailed.into());
     }
     if bucket.versioning != Versioning::Enabled {
-        for (order, mut version) in slot.replaceable(rows)? {
+        for (order, version) in slot.replaceable(rows)? {
+            let slot = slot.reopened(rows)?;
             // Before format version 5 not every bucket keeps what is removed, so the data goes to the trash here.
             if version.body != Body::Elsewhere && !version.summary.delete_marker {
                 keep(&bucket, to, (order, &version), stamps, rows)?;
-                version.body = Body::Elsewhere;
+                slot.detach((order, &version), stamps, rows)?;
+            } else {
+                slot.remove((order, &version), stamps, rows)?;
             }
-            let slot = slot.reopened(rows)?;
-            slot.remove((order, &version), stamps, rows)?;
             slot.promote_after(order, rows)?;
         }
     }
@@ -214,7 +228,10 @@ pub(super) fn fall_back(
     let slot = Slot::open(bucket, key, rows)?;
     let removed = query::last_removed(rows, bucket.id, key, None, 1)?.pop();
     let Some((place, trashed)) = removed.filter(|(place, trashed)| {
-        place.key == *key && trashed.version.is_replaceable() && slot.newest_order() < Some(place.order)
+        place.key == *key
+            && has_data(trashed)
+            && trashed.version.is_replaceable()
+            && slot.newest_order() < Some(place.order)
     }) else {
         return Ok(());
     };
@@ -303,7 +320,7 @@ pub(super) fn bring_back_replaced(
     }
     let slot = Slot::open(bucket, key, rows)?;
     let removed = query::last_removed(rows, bucket.id, key, None, 1)?.pop();
-    match removed.filter(|(place, _)| place.key == *key) {
+    match removed.filter(|(place, trashed)| place.key == *key && has_data(trashed)) {
         Some((place, trashed)) => {
             ShareSet::load(bucket, rows)?.check_fallback(
                 key,
@@ -326,5 +343,5 @@ pub(super) fn take_bytes(
 ) -> Result<Option<Body>, ExecuteError> {
     let Some((place, trashed)) = query::trashed_at(rows, bucket, key, order)? else { return Ok(None) };
     take_out(bucket, &place, &trashed.version, rows)?;
-    Ok(Some(trashed.version.body))
+    Ok(has_data(&trashed).then_some(trashed.version.body))
 }

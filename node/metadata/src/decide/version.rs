@@ -27,7 +27,7 @@ use crate::record::{
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
 use crate::sync::conflicts;
-use crate::{rename, search, usage};
+use crate::{keeping, rename, search, usage};
 
 /// A key of a bucket with its newest version.
 pub(crate) struct Slot<'a> {
@@ -367,7 +367,14 @@ impl<'a> Slot<'a> {
             return Ok(());
         }
         match &version.body {
-            Body::Elsewhere => missing::forget(bucket.id, order, stamps, rows),
+            Body::Elsewhere => {
+                missing::forget(bucket.id, order, stamps, rows)?;
+                // The keeper's trash has the data, and this entry lets users find and restore the version here.
+                match keeping::other_keeper(rows, stamps.site(), bucket)? {
+                    Some(_) => trash::keep(bucket, key, (order, version), stamps, rows),
+                    None => Ok(()),
+                }
+            }
             // Whoever removed it may have done so by mistake, or a change at another site may bring it back.
             _ if has_trash && !version.summary.delete_marker => {
                 trash::keep(bucket, key, (order, version), stamps, rows)

@@ -13,6 +13,7 @@ use crate::query::{Found, records};
 use crate::record::ObjectAction;
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
+use crate::usage::Amount;
 use crate::view::View as _;
 
 /// The most bytes of one page of entries.
@@ -189,15 +190,21 @@ pub(crate) fn count(
     stamps: &Stamps,
     rows: &Overlay<'_>,
 ) -> Found<()> {
-    let Some(mut found) = operation(rows, id)? else { return Ok(()) };
+    let Some(found) = operation(rows, id)? else { return Ok(()) };
     let is_done = |change: &ObjectChange| match found.task.action {
         _ if change.key.ends_with(b"/") => false,
         Action::Move => matches!(change.action, ObjectAction::Remove | ObjectAction::AddMarker),
         Action::Copy | Action::Delete { .. } | Action::Restore { .. } => true,
     };
-    let is_counted = changes.iter().any(is_done);
-    found.files = found.files.saturating_add(is_counted.into());
-    found.bytes = changes.iter().filter_map(|change| change.size).fold(found.bytes, u64::saturating_add);
+    let objects = changes.iter().any(is_done).into();
+    let bytes = changes.iter().filter_map(|change| change.size).fold(0, u64::saturating_add);
+    add_progress(id, Amount { bytes, objects }, stamps, rows)
+}
+
+pub(crate) fn add_progress(id: OperationId, done: Amount, stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
+    let Some(mut found) = operation(rows, id)? else { return Ok(()) };
+    found.files = found.files.saturating_add(done.objects);
+    found.bytes = found.bytes.saturating_add(done.bytes);
     found.updated = stamps.timestamp();
     rows.put(keys::operation(id), &found);
     Ok(())

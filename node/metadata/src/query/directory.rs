@@ -12,6 +12,7 @@ use crate::accounts::{Kind, entries_named, is_deleted};
 use crate::codec::{decode, encoded_len};
 use crate::command::{DirectoryChanges, DirectoryRange, Notification};
 use crate::execute::ExecuteError;
+use crate::keeping::keeping;
 use crate::keys;
 use crate::record::{
     AccessKeyRecord, BucketDocument, BucketRecord, DirectoryChange, DirectoryItem, FollowedDirectory,
@@ -103,7 +104,7 @@ pub fn directory_after(
     Ok(Some(DirectoryChanges { after, through, items: sent, range: None }))
 }
 
-/// Appends an item, and its version if the peer can read that. Returns their size.
+/// Appends an item, and its version or its keeper if the peer can read that. Returns their size.
 fn push_with_version(
     view: &dyn View,
     item: SentItem,
@@ -112,7 +113,12 @@ fn push_with_version(
     sent: &mut Vec<SentItem>,
 ) -> Found<usize> {
     let (version, item) = match peer.format_version >= stewards::FORMAT_VERSION {
-        true => (stewards::sent_version(view, &item, origins)?, item),
+        true => match item {
+            SentItem::Bucket { bucket, record: Some(_) } => {
+                (keeping(view, bucket)?.map(|keeping| SentItem::Keeping { bucket, keeping }), item)
+            }
+            _ => (stewards::sent_version(view, &item, origins)?, item),
+        },
         false => (None, disabled_if_blocked(view, item)?),
     };
     let bytes = encoded_len(&item) + version.as_ref().map_or(0, encoded_len);

@@ -11,6 +11,7 @@ use crate::keys;
 use crate::record::{
     ChangeRecord, ExchangeRecord, MissingBody, MissingBytes, MissingSum, ReturnReport, Scope,
 };
+use crate::usage::Amount;
 use crate::view::View;
 
 /// The most changes that are counted for people.
@@ -93,6 +94,12 @@ pub fn missing_bytes(view: &dyn View, bucket: BucketId) -> Found<Option<MissingB
         Ok(if missing.is_given_up { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(Some(MissingBytes { versions, bytes, since }))
+}
+
+/// The number and the size of the versions that [`missing_bytes`] describes.
+pub(crate) fn missing_sum(view: &dyn View, bucket: BucketId) -> Found<Amount> {
+    let MissingSum(objects, bytes) = get(view, &keys::missing_sum(bucket))?.unwrap_or(MissingSum(0, 0));
+    Ok(Amount { bytes, objects })
 }
 
 /// How the exchange with another site goes on.

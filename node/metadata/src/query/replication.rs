@@ -16,7 +16,7 @@ use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
 use crate::merge::{Context, Dot};
 use crate::record::{
-    Acknowledged, ChangeRecord, Invitation, LostSites, MissingBody, PeerRecord, Scope, ScopeRecord,
+    Acknowledged, Body, ChangeRecord, Invitation, LostSites, MissingBody, PeerRecord, Scope, ScopeRecord,
     SentVersion, TouchedKey, VersionPlace, VersionRecord,
 };
 use crate::rename;
@@ -55,7 +55,7 @@ pub fn is_invited(view: &dyn View, invitation: [u8; 32]) -> Found<bool> {
     Ok(view.get(&keys::invitation(invitation))?.is_some())
 }
 
-pub(super) fn count_changes(view: &dyn View, scope: Scope, after: u64, max: u64) -> Found<u64> {
+pub(crate) fn count_changes(view: &dyn View, scope: Scope, after: u64, max: u64) -> Found<u64> {
     let mut count = 0;
     let range = (keys::change(scope, after.saturating_add(1)), keys::after(&keys::change(scope, u64::MAX)));
     each(view, range, |_, _| {
@@ -237,6 +237,11 @@ pub fn missing_body(view: &dyn View, bucket: BucketId, order: Order) -> Found<Op
     get(view, &keys::missing_body(bucket, Dot::of(order)))
 }
 
+/// Whether this site has a version without its data, whether it fetches that or not.
+pub fn lacks_data(view: &dyn View, bucket: BucketId, key: &[u8], order: Order) -> Found<bool> {
+    Ok(version_at(view, bucket, key, order)?.is_some_and(|version| version.body == Body::Elsewhere))
+}
+
 /// Up to `max` versions whose bytes are at another site, behind the one of this bucket and order.
 ///
 /// # Errors
@@ -333,7 +338,7 @@ pub(crate) fn places_between(
     Ok(found)
 }
 
-pub(super) fn visit_between(
+pub(crate) fn visit_between(
     view: &dyn View,
     bucket: BucketId,
     start: Option<&VersionPlace>,

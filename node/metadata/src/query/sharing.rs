@@ -167,7 +167,8 @@ pub fn is_handed_over(view: &dyn View, bucket: BucketId, change: u64) -> Found<b
         let has_settings = replication.home != own
             || acknowledged(view, Scope::Directory, peer)?.context.last(own) >= settings;
         // A site that leaves the bucket may have the only copy of what another one made.
-        let has_bytes = known.whole >= taken && (is_moving || known.missing.is_none());
+        let has_bytes = (known.whole >= taken && (is_moving || known.missing.is_none()))
+            || crate::keeping::quota_is_full_at(view, own, bucket, peer)?;
         let has_all = taken >= first && has_bytes && has_settings;
         if !has_all || count_changes(view, scope, taken, 1)? > 0 {
             return Ok(false);

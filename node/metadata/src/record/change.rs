@@ -103,6 +103,11 @@ pub enum SentItem {
         item: DirectoryItem,
         version: crate::stewards::AccountVersion,
     },
+    /// Accompanies a bucket that has a keeper. All sites of such a bucket can read this.
+    Keeping {
+        bucket: BucketId,
+        keeping: crate::keeping::Keeping,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,6 +124,7 @@ impl SentItem {
             Self::User { .. } | Self::AccessKey { .. } | Self::Bucket { .. } | Self::Document { .. } => 1,
             Self::Notification { .. } => 2,
             Self::RemoteBucket { .. } | Self::AccountVersion { .. } => crate::stewards::FORMAT_VERSION,
+            Self::Keeping { .. } => crate::keeping::FORMAT_VERSION,
         };
         items.iter().map(since).max().unwrap_or(1)
     }
@@ -140,7 +146,7 @@ impl SentItem {
             Self::Bucket { record, .. } => record.is_some(),
             Self::Document { text, .. } => text.is_some(),
             Self::Notification { .. } => true,
-            Self::RemoteBucket { .. } | Self::AccountVersion { .. } => false,
+            Self::RemoteBucket { .. } | Self::AccountVersion { .. } | Self::Keeping { .. } => false,
         }
     }
 
@@ -148,7 +154,9 @@ impl SentItem {
         match self {
             Self::User { user, .. } => DirectoryItem::User(*user),
             Self::AccessKey { access_key, .. } => DirectoryItem::AccessKey(access_key.clone()),
-            Self::Bucket { bucket, .. } | Self::RemoteBucket { bucket, .. } => DirectoryItem::Bucket(*bucket),
+            Self::Bucket { bucket, .. }
+            | Self::RemoteBucket { bucket, .. }
+            | Self::Keeping { bucket, .. } => DirectoryItem::Bucket(*bucket),
             Self::Document { bucket, document, .. } => {
                 DirectoryItem::Document { bucket: *bucket, document: *document }
             }

@@ -8,6 +8,7 @@ use crate::codec::{Record, Version};
 use crate::folders::{EmptiedFolders, FolderCount, FolderRecord, Removal};
 use crate::hold::{Hold, NewTrash};
 use crate::imports::{FormerUser, FormerVersion, ImportProblem, ImportProgress, ImportSource};
+use crate::keeping::{AbsentSums, Confirmed, Keeping, Scan};
 use crate::operations::{EntryPage, Operation, OperationGrant, Remover};
 use crate::placement::{
     BackendRecord, BlobDamage, BlobRecord, BlobSum, ClassTarget, MarkerRecord, MoveSum, MovedBody,
@@ -98,6 +99,10 @@ records! {
     IncomingBucket, "incoming bucket": [Version::current(1)];
     Intent, "rename intent": [Version::current(1)];
     Invitation, "invitation": [Version::current(1)];
+    Keeping, "keeping": [Version::current(1)];
+    Scan, "keeping scan": [Version::current(1)];
+    Confirmed, "keeping of a peer": [Version::current(1)];
+    AbsentSums, "absent sums": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
     LastRemoval, "last removal": [Version::current(1)];
     LastRename, "last rename": [Version::current(1)];

@@ -63,12 +63,18 @@ pub(crate) fn index_trashed(
     (order, version): (Order, &VersionRecord),
     stamps: &Stamps,
     rows: &Overlay<'_>,
-) {
-    if version.body != Body::Elsewhere && !version.summary.delete_marker {
-        let place = BodyOwner::Trashed(TrashPlace { key: key.clone(), change: stamps.next_change(), order });
+) -> Found<()> {
+    let place = TrashPlace { key: key.clone(), change: stamps.next_change(), order };
+    let is_trashed = match version.body {
+        Body::Elsewhere => query::trashed(rows, bucket, &place)?.is_some(),
+        _ => !version.summary.delete_marker,
+    };
+    if is_trashed {
+        let place = BodyOwner::Trashed(place);
         rows.put(key_of(bucket, (order, version)), &place);
         previous::index(bucket, (order, version), &place, rows);
     }
+    Ok(())
 }
 
 pub(crate) fn unindex_trashed(
@@ -147,21 +153,34 @@ pub(crate) fn claim_body(
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Found<()> {
-    let (mut trashed, mut renamed) = (None, None);
+    let (mut trashed, mut renamed, mut without_data, mut is_renamed) = (None, None, Vec::new(), false);
     for owner in owners(rows, bucket.id, body_of)? {
         match owner {
-            BodyOwner::Trashed(place) => {
-                trashed = query::trashed(rows, bucket.id, &place)?.map(|it| (place, it.version)).or(trashed);
-            }
+            BodyOwner::Trashed(place) => match query::trashed(rows, bucket.id, &place)? {
+                Some(it) if it.version.body == Body::Elsewhere => without_data.push((place, it.version)),
+                found => trashed = found.map(|it| (place, it.version)).or(trashed),
+            },
             BodyOwner::Version(place) => {
                 let version = query::version_at(rows, bucket.id, &place.key, place.order)?;
+                is_renamed |= version.is_some();
                 // An inline body arrives with its version. The source must leave the trash all the same.
                 let needs_body = |it: &VersionRecord| matches!(it.body, Body::Elsewhere | Body::Inline(_));
                 renamed = version.filter(needs_body).map(|version| (place, version)).or(renamed);
             }
         }
     }
-    let (Some((from, source)), Some((to, mut version))) = (trashed, renamed) else { return Ok(()) };
+    // A file that was renamed does not belong in the trash, also if there is no data to hand over.
+    for (place, source) in without_data.iter().filter(|_| is_renamed) {
+        trash::take_out(bucket.id, place, source, rows)?;
+    }
+    let Some((to, mut version)) = renamed else { return Ok(()) };
+    let Some((from, source)) = trashed else {
+        if let Some((from, source)) = without_data.pop() {
+            version.inherit_keys(&source, Some(&from.key).filter(|key| **key != to.key));
+            Slot::open(bucket, &to.key, rows)?.restate((to.order, &version), rows);
+        }
+        return Ok(());
+    };
     let data = |version: &VersionRecord| (version.summary.size, version.summary.etag, version.seal);
     if data(&source) != data(&version) {
         return Ok(());

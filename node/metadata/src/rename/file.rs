@@ -46,6 +46,11 @@ impl Obstacle {
             (version.body == Body::Elsewhere).then_some(Self::DataElsewhere)
         }
     }
+
+    /// The obstacle that a site with the version's data would have too.
+    pub fn at_any_site(version: &VersionRecord, now: Timestamp) -> Option<Self> {
+        Self::of(version, now).filter(|obstacle| *obstacle != Self::DataElsewhere)
+    }
 }
 
 pub(crate) fn rename_file(rename: &RenameVersion, cx: &mut Execution<'_>) -> Decided<StoredVersion> {

@@ -22,7 +22,7 @@ use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::RenamedPage;
 use crate::shares::{self, ShareSet};
 use crate::view::View;
-use crate::{OriginKind, accounts, folders, sync};
+use crate::{OriginKind, accounts, folders, keeping, sync};
 
 /// The most keys that one command renames. A folder with no more keys than this moves atomically.
 pub const FOLDER_PAGE: usize = 1000;
@@ -140,6 +140,7 @@ pub(crate) fn begin(begin: &BeginFolderRename, cx: &mut Execution<'_>) -> Decide
     if has_records && folders::may_be_known(rows, bucket.id, [&rename.from, &rename.to])? {
         rows.put_empty(keys::kept_source(bucket.id, &rename.from));
     }
+    keeping::note_rename_begun(rename, cx.stamps, rows)?;
     let intent = Intent { rename: rename.clone(), position: Position::Files(Bytes::new()), left: 0 };
     let renamed = match &begin.page {
         Some(page) => advance(&bucket, intent, page, cx)?,
@@ -164,12 +165,16 @@ pub(crate) fn continue_folder(next: &ContinueFolderRename, cx: &mut Execution<'_
         // The bucket will not take this site's writes again, so the remaining keys stay.
         Err(Refused::Rejection(
             Rejection::NoSuchBucket | Rejection::WrittenElsewhere { .. } | Rejection::Detached,
-        )) => finish(&intent.rename, intent.left + 1, cx.rows),
+        )) => finish(&intent.rename, intent.left + 1, cx),
         Err(refused) => Err(refused),
     }
 }
 
-fn finish(rename: &FolderRename, left: u64, rows: &Overlay<'_>) -> Decided<RenamedPage> {
+fn finish(rename: &FolderRename, left: u64, cx: &Execution<'_>) -> Decided<RenamedPage> {
+    let rows = cx.rows;
+    if left == 0 {
+        keeping::note_rename_done(rename, cx.stamps, rows)?;
+    }
     rows.delete(keys::intent(rename.bucket, &rename.from));
     if rows.format_version() >= sync::FORMAT_VERSION {
         rows.delete(keys::kept_source(rename.bucket, &rename.from));
@@ -199,12 +204,12 @@ fn advance(
     if let Position::Folders(after) = &intent.position {
         if cx.rows.get(&keys::kept_source(bucket.id, &intent.rename.from))?.is_some() {
             folders::note_kept_source(bucket.id, &intent.rename.from, cx.stamps, cx.rows)?;
-            return finish(&intent.rename, intent.left, cx.rows);
+            return finish(&intent.rename, intent.left, cx);
         }
         let paths = [&intent.rename.from[..], &intent.rename.to];
         let Some(last) = folders::move_ids(bucket.id, paths, after, cx.stamps, cx.rows)? else {
             folders::events::publish(bucket, &paths, cx.stamps, cx.rows);
-            return finish(&intent.rename, intent.left, cx.rows);
+            return finish(&intent.rename, intent.left, cx);
         };
         intent.position = Position::Folders(last);
     }

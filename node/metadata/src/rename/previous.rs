@@ -3,7 +3,7 @@
 
 use std::ops::ControlFlow;
 
-use mucura_types::{BucketId, Order};
+use mucura_types::{BucketId, Order, SiteId};
 
 use super::bodies::BodyOwner;
 use super::keys;
@@ -36,6 +36,7 @@ pub(super) fn index(
         _ if rows.format_version() < FORMAT_VERSION => {}
         BodyOwner::Version(_) if version.1.body != Body::Elsewhere => {}
         BodyOwner::Version(_) => rows.put(row(bucket, AWAITED, version), place),
+        BodyOwner::Trashed(_) if version.1.body == Body::Elsewhere => {}
         BodyOwner::Trashed(_) => rows.put(row(bucket, TRASHED, version), place),
     }
 }
@@ -74,11 +75,12 @@ fn newest(
 }
 
 /// Whether a renamed version of the file still waits for its data.
-pub(crate) fn awaits_data(bucket: BucketId, file: Dot, rows: &Overlay<'_>) -> Found<bool> {
+pub(crate) fn awaits_data(bucket: BucketId, file: Dot, own: SiteId, rows: &Overlay<'_>) -> Found<bool> {
     for owner in newest(bucket, file, (AWAITED, AWAITED_MAX), rows)? {
         if let BodyOwner::Version(place) = owner
             && query::version_at(rows, bucket, &place.key, place.order)?
                 .is_some_and(|it| it.body == Body::Elsewhere)
+            && crate::keeping::is_awaited(rows, own, bucket, place.order)?
         {
             return Ok(true);
         }

@@ -11,6 +11,7 @@ use super::{FORMAT_VERSION, summary};
 use crate::command::NoteGaps;
 use crate::decide::Decided;
 use crate::execute::ExecuteError;
+use crate::keeping::{self, KeptReports};
 use crate::keys::{self, DAMAGED_BODY, PEER_GAPS, after, all, key};
 use crate::merge::{Context, Dot};
 use crate::overlay::Overlay;
@@ -86,19 +87,27 @@ fn stored(view: &dyn View, range: (Vec<u8>, Vec<u8>)) -> Found<BTreeMap<BucketId
 }
 
 /// The next page of this site's gaps in the buckets that it shares with `peer`. Those in `asked` are included in any case.
+/// A bucket that has a keeper gets a report instead.
 pub fn gaps_for(
     view: &dyn View,
     peer: SiteId,
     mut last: Option<BucketId>,
     asked: &BTreeSet<BucketId>,
-) -> Found<GapPage> {
-    let (mut gaps, mut versions) = (BTreeMap::new(), 0);
+) -> Found<(GapPage, KeptReports)> {
+    let (mut gaps, mut reports, mut versions) = (BTreeMap::new(), KeptReports::new(), 0);
     for _ in 0..PAGE_BUCKETS {
         let next_asked =
             asked.range((last.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded)).next();
         last = next_with_gaps(view, last)?.into_iter().chain(next_asked.copied()).min();
         let Some(bucket) = last else { break };
-        if query::is_shared(view, bucket, peer)? {
+        if !query::is_shared(view, bucket, peer)? {
+            continue;
+        }
+        if let Some(keeping) = keeping::keeping(view, bucket)? {
+            let report = keeping::own_report(view, bucket, &keeping)?;
+            versions += report.as_ref().map_or(0, |it| it.gaps.missing.len() + it.gaps.damaged.len());
+            reports.extend(report.map(|report| (bucket, report)));
+        } else {
             let found = own_gaps(view, bucket)?;
             versions += found.missing.len() + found.damaged.len();
             gaps.insert(bucket, found);
@@ -107,7 +116,7 @@ pub fn gaps_for(
             break;
         }
     }
-    Ok(GapPage { gaps, last })
+    Ok((GapPage { gaps, last }, reports))
 }
 
 fn next_with_gaps(view: &dyn View, last: Option<BucketId>) -> Found<Option<BucketId>> {
@@ -123,7 +132,7 @@ fn next_with_gaps(view: &dyn View, last: Option<BucketId>) -> Found<Option<Bucke
     Ok(found.into_iter().min())
 }
 
-fn own_gaps(view: &dyn View, bucket: BucketId) -> Found<Gaps> {
+pub(crate) fn own_gaps(view: &dyn View, bucket: BucketId) -> Found<Gaps> {
     let (mut gaps, taken) = (Gaps::default(), query::scope(view, Scope::Bucket(bucket))?.context);
     let own = query::site(view)?.map_or(SiteId(0), |own| own.site);
     let others = Vec::from_iter(taken.iter().filter(|(site, _)| *site != own));
@@ -181,15 +190,17 @@ pub fn gap_changes(
         .collect())
 }
 
-fn is_wanted(view: &dyn View, peer: SiteId, bucket: BucketId) -> Found<bool> {
+pub(crate) fn is_wanted(view: &dyn View, peer: SiteId, bucket: BucketId) -> Found<bool> {
     Ok(query::is_shared(view, bucket, peer)? && query::is_accepted_by(view, peer, bucket)?)
 }
 
+pub(crate) fn check_gaps(gaps: &Gaps) -> Result<(), Rejection> {
+    let dots = gaps.missing.len() + gaps.damaged.len() + gaps.context.iter().count();
+    if dots > RECORD_DOTS_MAX { Err(Rejection::Malformed(MalformedCommand::Sites)) } else { Ok(()) }
+}
+
 pub(crate) fn note_gaps(NoteGaps { from, changes }: &NoteGaps, rows: &Overlay<'_>) -> Decided {
-    let dots = |gaps: &Gaps| gaps.missing.len() + gaps.damaged.len() + gaps.context.iter().count();
-    if changes.values().flatten().any(|gaps| dots(gaps) > RECORD_DOTS_MAX) {
-        return Err(Rejection::Malformed(MalformedCommand::Sites).into());
-    }
+    changes.values().flatten().try_for_each(check_gaps)?;
     for (&bucket, gaps) in changes {
         match gaps {
             Some(gaps) if is_wanted(rows, *from, bucket)? => rows.put(gaps_key(*from, bucket), gaps),
@@ -206,5 +217,6 @@ pub(crate) fn forget_peer(bucket: BucketId, peer: SiteId, rows: &Overlay<'_>) {
     if rows.format_version() >= FORMAT_VERSION {
         rows.delete(gaps_key(peer, bucket));
         summary::remove(bucket, peer, rows);
+        keeping::forget_peer(bucket, peer, rows);
     }
 }

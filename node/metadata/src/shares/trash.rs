@@ -40,7 +40,7 @@ impl<'a> FolderMoves<'a> {
         place: &TrashPlace,
         TrashedVersion { removed, version }: &TrashedVersion,
     ) -> Found<Bytes> {
-        if Obstacle::of(version, *removed).is_some() {
+        if Obstacle::at_any_site(version, *removed).is_some() {
             return Ok(place.key.clone());
         }
         let own = self.own;

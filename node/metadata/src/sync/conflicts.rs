@@ -16,13 +16,13 @@ use super::FORMAT_VERSION;
 use crate::changes;
 use crate::codec::decode;
 use crate::command::{Execution, SettleConflict};
-use crate::decide::Decided;
 use crate::decide::version::Slot;
+use crate::decide::{Decided, missing};
 use crate::keys::{DESKTOP_FILE, LOSER, SYNCED_BUCKET, UNMARKED_THROUGH, after, key};
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query::{self, Found, each, get};
-use crate::record::{BucketRecord, Lineage, ObjectAction, Renamed, VersionRecord};
+use crate::record::{Body, BucketRecord, Lineage, ObjectAction, Renamed, VersionRecord};
 use crate::rename::{renamable_bucket, rewrapped};
 use crate::reply::Rejection;
 use crate::shares::ShareSet;
@@ -134,6 +134,10 @@ pub(crate) fn queue_losers<'a>(
             {
                 let loser = Loser { bucket, key: key.clone(), order, since: stamps.timestamp() };
                 rows.put(loser_key(bucket, order), &loser);
+                // The rename needs the data, and the keeper may not know that a desktop has seen the conflict.
+                if version.body == Body::Elsewhere && query::missing_body(rows, bucket, order)?.is_none() {
+                    missing::note(bucket, key, (order, version.summary.size), stamps, rows)?;
+                }
             }
             has_desktop_winner |= is_desktop;
             newer.push(version);

@@ -13,8 +13,10 @@ use super::reservation::Reservation;
 use super::{CEILINGS_FORMAT_VERSION, trash_age};
 use crate::codec::decode;
 use crate::hold;
+use crate::keeping::AbsentChanges;
 use crate::keys::{
-    BUCKET, CURRENT_VERSION, OTHER_VERSION, PART, TRASH, UPLOAD, bucket_id, parse_trash, parse_upload,
+    BUCKET, CURRENT_VERSION, MISSING_BODY, OTHER_VERSION, PART, TRASH, UPLOAD, bucket_id, parse_trash,
+    parse_upload,
 };
 use crate::overlay::Overlay;
 use crate::query::{Found, get};
@@ -45,6 +47,7 @@ struct Counters<'a> {
 
 pub(super) fn update(before: &Overlay<'_>, after: &Overlay<'_>) -> Found<()> {
     let mut counters = Counters { before, after, buckets: BTreeMap::new() };
+    let mut absent = AbsentChanges::default();
     // Uploads come before their parts, so the parts that a completion discards are not subtracted twice.
     for (key, new) in after.writes_to(BUCKET, TRASH) {
         let count = match key[0] {
@@ -53,10 +56,14 @@ pub(super) fn update(before: &Overlay<'_>, after: &Overlay<'_>) -> Found<()> {
             UPLOAD => Counters::upload,
             PART => Counters::part,
             TRASH => Counters::trash,
+            MISSING_BODY => |_: &mut Counters<'_>, _: &Write| Ok(()),
             _ => continue,
         };
-        count(&mut counters, &Write { old: before.get(&key)?, key, new })?;
+        let write = Write { old: before.get(&key)?, key, new };
+        count(&mut counters, &write)?;
+        absent.note(&write.key, [write.old.as_ref(), write.new.as_ref()])?;
     }
+    absent.store(after)?;
     for (id, [old, new]) in counters.buckets {
         new.map_or(Ok(()), |new| store(id, old.as_ref(), &new, after))?;
     }

@@ -158,8 +158,16 @@ pub struct Allowance {
 }
 
 impl Allowance {
+    /// A guest is not charged for the data that only other sites keep.
     pub fn of_owner(view: &dyn View, own: SiteId, owner: UserId) -> Found<Self> {
-        Ok(Self { quota: quota_of_owner(view, own, owner)?, usage: owner_usage(view, owner)? })
+        let (quota, mut usage) = (quota_of_owner(view, own, owner)?, owner_usage(view, owner)?);
+        if owner.site() != own && quota != Quota::default() {
+            let absent = crate::keeping::absent_of_owner(view, owner)?;
+            // Absent versions are not counted by their kind, so the current ones are reduced first.
+            usage.old = usage.old.minus(absent.current.minus(usage.current));
+            usage = usage.minus(absent);
+        }
+        Ok(Self { quota, usage })
     }
 
     pub fn of_bucket(view: &dyn View, own: SiteId, bucket: BucketId) -> Found<Self> {

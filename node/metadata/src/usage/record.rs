@@ -16,6 +16,11 @@ impl Amount {
         Self { bytes, objects: 1 }
     }
 
+    /// Whether this much free space takes an object of this size.
+    pub const fn fits(self, bytes: u64) -> bool {
+        self.objects > 0 && self.bytes >= bytes
+    }
+
     #[must_use]
     pub const fn plus(self, other: Self) -> Self {
         Self {

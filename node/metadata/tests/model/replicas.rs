@@ -43,7 +43,7 @@ fn fetch(world: &mut World, site: usize, from_last: usize) {
 fn pull_gaps(world: &mut World, to: usize, from: usize) {
     let (own, peer, bucket) = (&world.sites[to], &world.sites[from], world.bucket);
     let complete = [(bucket, acknowledged(&own.rows, Scope::Bucket(bucket), peer.id).unwrap().whole)].into();
-    let page =
+    let (page, _) =
         gaps_for(&peer.rows, own.id, None, &buckets_ahead(&own.rows, own.id, peer.id).unwrap()).unwrap();
     let (changes, from) =
         (gap_changes(&own.rows, (own.id, peer.id), (None, page), &complete).unwrap(), peer.id);
@@ -59,7 +59,7 @@ fn claims(world: &World, site: usize, peer: usize) -> Vec<(bool, bool)> {
     for (key, order, mut version) in own.versions(bucket).into_iter().filter(|(key, ..)| key.len() > 1) {
         version.body = Body::Elsewhere;
         let is_claimed =
-            replicas.of(&own.rows, order, &version).unwrap().contains(&(peer.id, ReplicaState::Stored));
+            replicas.of(&own.rows, &key, order, &version).unwrap().contains(&(peer.id, ReplicaState::Stored));
         let there = version_at(&peer.rows, bucket, &key, order).unwrap();
         found.push((is_claimed, there.is_some_and(|it| it.body != Body::Elsewhere)));
     }

@@ -1,7 +1,7 @@
 //! Which other sites have a bucket: `ReplicationConfiguration`.
 //!
 //! A destination is a site, and the bucket has the same name there. Of the ARN of a destination the last part counts: the
-//! name of the site. A bucket goes whole, so that rules for a part of it are not implemented.
+//! name of the site. A rule can select a prefix, but no tags.
 
 use crate::config::field::{document, invalid_request, not_implemented, number, set, text};
 use crate::error::S3Error;
@@ -25,6 +25,8 @@ pub struct ReplicationRule {
     pub priority: Option<i32>,
     /// The ARN of the destination.
     pub destination: String,
+    /// Empty for the whole bucket.
+    pub prefix: String,
 }
 
 impl ReplicationRule {
@@ -38,7 +40,7 @@ impl ReplicationConfiguration {
     /// The longest body that a client may send, in bytes.
     pub const LEN_MAX: usize = 256 << 10;
 
-    /// Reads the body of a `PutBucketReplication`. Fails with `NotImplemented` for rules that concern a part of the bucket, or
+    /// Reads the body of a `PutBucketReplication`. Fails with `NotImplemented` for rules that select by tags, or
     /// leave out deletions.
     pub fn parse(body: &[u8]) -> Result<Self, S3Error> {
         let root = document(body, Self::LEN_MAX, ROOT)?;
@@ -74,7 +76,7 @@ impl ReplicationConfiguration {
                 xml.text("Priority", &priority.to_string());
             }
             xml.open("Filter");
-            xml.text("Prefix", "");
+            xml.text("Prefix", &rule.prefix);
             xml.close("Filter");
             xml.text("Status", "Enabled");
             xml.open("DeleteMarkerReplication");
@@ -91,7 +93,8 @@ impl ReplicationConfiguration {
 }
 
 fn parse_rule(rule: &Element) -> Result<ReplicationRule, S3Error> {
-    let (mut id, mut priority, mut status, mut destination) = (None, None, None, None);
+    let (mut id, mut priority, mut status, mut destination, mut prefix) =
+        (None, None, None, None, String::new());
     for child in &rule.children {
         match child.name.as_str() {
             "ID" => set(&mut id, text(child)?)?,
@@ -99,13 +102,13 @@ fn parse_rule(rule: &Element) -> Result<ReplicationRule, S3Error> {
             // A copy is either replicated or detached, so a rule cannot be paused.
             "Status" if !parse_status(child)? => return Err(not_implemented("Status")),
             "Status" => set(&mut status, ())?,
-            "Prefix" => whole_bucket(child)?,
+            "Prefix" => child.leaf()?.clone_into(&mut prefix),
             "Filter" => match child.children.as_slice() {
                 [] => {}
-                [prefix] if prefix.name == "Prefix" => whole_bucket(prefix)?,
+                [only] if only.name == "Prefix" => only.leaf()?.clone_into(&mut prefix),
                 _ => return Err(not_implemented("Filter")),
             },
-            // All of the bucket is always sent, with its deletions.
+            // Existing objects and deletions are always sent.
             "DeleteMarkerReplication" | "ExistingObjectReplication" => check_enabled(child)?,
             "Destination" => set(&mut destination, parse_destination(child)?)?,
             "SourceSelectionCriteria" => child.elements()?.iter().try_for_each(check_criterion)?,
@@ -113,7 +116,7 @@ fn parse_rule(rule: &Element) -> Result<ReplicationRule, S3Error> {
         }
     }
     status.ok_or_else(malformed)?;
-    Ok(ReplicationRule { id, priority, destination: destination.ok_or_else(malformed)? })
+    Ok(ReplicationRule { id, priority, destination: destination.ok_or_else(malformed)?, prefix })
 }
 
 /// Changes to replicas and encrypted objects are always replicated.
@@ -129,10 +132,6 @@ fn check_enabled(option: &Element) -> Result<(), S3Error> {
         [status] if status.name == "Status" && parse_status(status)? => Ok(()),
         _ => Err(not_implemented(&option.name)),
     }
-}
-
-fn whole_bucket(prefix: &Element) -> Result<(), S3Error> {
-    if prefix.leaf()?.is_empty() { Ok(()) } else { Err(not_implemented("Prefix")) }
 }
 
 fn parse_status(element: &Element) -> Result<bool, S3Error> {
@@ -177,6 +176,8 @@ mod tests {
         for more in [
             "",
             "<Prefix></Prefix>",
+            "<Prefix>logs/</Prefix>",
+            "<Filter><Prefix>logs/</Prefix></Filter>",
             "<SourceSelectionCriteria><ReplicaModifications><Status>Enabled</Status></ReplicaModifications>\
              <SseKmsEncryptedObjects><Status>Enabled</Status></SseKmsEncryptedObjects></SourceSelectionCriteria>",
             "<ID>a</ID><Priority>1</Priority><Filter/>",
@@ -184,17 +185,16 @@ mod tests {
         ] {
             let read = parse(&format!("{more}{TO}")).unwrap();
             assert_eq!(read.rules[0].site(), "beijing");
+            assert_eq!(read.rules[0].prefix == "logs/", more.contains("logs/"));
             assert_eq!(ReplicationConfiguration::parse(read.to_xml().as_bytes()), Ok(read));
         }
     }
 
     #[test]
-    fn a_part_of_a_bucket_is_not_sent_and_deletions_are_not_left_out() {
+    fn tags_select_nothing_and_deletions_are_not_left_out() {
         for rule in [
-            "<Prefix>logs/</Prefix>",
             "<SourceSelectionCriteria><ReplicaModifications><Status>Disabled</Status></ReplicaModifications>\
              </SourceSelectionCriteria>",
-            "<Filter><Prefix>logs/</Prefix></Filter>",
             "<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>",
             "<DeleteMarkerReplication><Status>Disabled</Status></DeleteMarkerReplication>",
         ] {

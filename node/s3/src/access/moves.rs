@@ -21,7 +21,7 @@ use crate::request::call::Call;
 pub(crate) struct GrantedMove {
     pub(crate) source: ObjectInfo,
     pub(crate) replaced: Option<ObjectInfo>,
-    pub(crate) must_copy: bool,
+    pub(crate) verdict: Verdict,
 }
 
 impl Call<'_> {
@@ -38,7 +38,7 @@ impl Call<'_> {
             return Err(ErrorCode::AccessDenied.into());
         }
         let replaced = self.destination_of_move(bucket, to).await?;
-        Ok(GrantedMove { source, replaced, must_copy: verdict == Verdict::Copy })
+        Ok(GrantedMove { source, replaced, verdict })
     }
 
     /// The current version at the destination of a move, to recognise what an earlier attempt has put there. Nothing of
@@ -92,8 +92,12 @@ impl Call<'_> {
         let may_keep_acl = record.attributes.acl.is_none()
             || (bucket.policy.is_none()
                 && self.allows(bucket, (Action::PutObjectAcl, intent), (to, Some(object)), &of_copy));
-        let has_obstacle = Obstacle::of(record, Timestamp(self.facts.request.now_ms)).is_some();
-        Ok(if may_remove_version && may_keep_acl && !has_obstacle { Verdict::Rename } else { Verdict::Copy })
+        Ok(match Obstacle::of(record, Timestamp(self.facts.request.now_ms)) {
+            _ if !may_remove_version || !may_keep_acl => Verdict::Copy,
+            None => Verdict::Rename,
+            Some(Obstacle::DataElsewhere) => Verdict::RenameElsewhere,
+            Some(Obstacle::Locked | Obstacle::CustomerKey) => Verdict::Copy,
+        })
     }
 
     /// Whether the caller may do this with the key, whatever is there, as a step of a move to `to`.

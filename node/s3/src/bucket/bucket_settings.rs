@@ -112,7 +112,7 @@ pub(crate) async fn delete(
 ) -> Result<Answer, Failure> {
     match entry(request.setting).delete {
         None => return Err(ErrorCode::MethodNotAllowed.into()),
-        Some((_, Removal::Replication)) => call.store().share(&bucket.name, Vec::new(), None).await?,
+        Some((_, Removal::Replication)) => replication::remove(call, &bucket).await?,
         Some((_, Removal::Change(change))) => {
             call.store().change_bucket(bucket.record.id, change, call.origin(), call.deadline()).await?;
         }

@@ -187,11 +187,11 @@ fn describe_bytes(spans: &Spans, partial: bool, size: u64, headers: &mut HeaderM
 async fn show_replication(call: &Call<'_>, object: &Object, headers: &mut HeaderMap) -> Result<(), Failure> {
     let (bucket, version) = (&object.bucket.record, &object.info);
     let status = if call.facts.head.method != Method::HEAD {
-        call.fresh.replication_status(bucket, version).await?
-    } else if let Some(copies) = call.fresh.copies_of(bucket, version).await? {
+        call.fresh.replication_status(bucket, &object.key, version).await?
+    } else if let Some(copies) = call.fresh.copies_of(bucket, &object.key, version).await? {
         let names = Vec::from_iter(copies.stored_at.iter().map(|name| encode_uri(name.as_bytes(), false)));
         set(headers, STORED_AT, &names.join(", "));
-        Some(copies.status())
+        copies.status()
     } else {
         None
     };

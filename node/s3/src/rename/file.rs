@@ -8,7 +8,7 @@ use mucura_access::policy::Action;
 use mucura_metadata::{Links, Rejection, RenameVersion, Replaces};
 use mucura_s3_wire::request::check_new_key;
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{ObjectInfo, StoreError};
+use mucura_store::{Keeper, ObjectInfo, StoreError, Verdict};
 
 use super::check_destination;
 use super::copying::{Item, refuse_customer_key};
@@ -84,19 +84,6 @@ impl FileMove<'_> {
             return Err(error.into());
         }
         let is_replaced = granted.replaced.is_some();
-        if granted.must_copy || !call.fresh.can_rename().await? {
-            self.copy_and_delete(call, &granted, replaces).await?;
-            call.store()
-                .vacate(
-                    &bucket.record,
-                    self.from,
-                    Some((self.to.to_owned().into(), links)),
-                    None,
-                    call.deadline(),
-                )
-                .await?;
-            return Ok(Some(is_replaced));
-        }
         let rename = RenameVersion {
             bucket: bucket.record.id,
             from: self.from.to_owned().into(),
@@ -110,6 +97,33 @@ impl FileMove<'_> {
             links,
             by: call.user,
         };
+        if granted.verdict == Verdict::RenameElsewhere
+            && let Some(keeper) = self.keeper(call, bucket, &rename).await?
+        {
+            let size = granted.source.record.summary.size;
+            match call.store().at_keeper(&keeper, &call.origin(), (rename.clone(), size)).await {
+                Ok(_) => return Ok(Some(is_replaced)),
+                Err(StoreError::Rejected(Rejection::PreconditionFailed | Rejection::NoSuchKey)) => {
+                    return Ok(None);
+                }
+                // A third site may have the data.
+                Err(StoreError::Rejected(Rejection::NotRenamable) | StoreError::Elsewhere) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        if granted.verdict != Verdict::Rename || !call.fresh.can_rename().await? {
+            self.copy_and_delete(call, &granted, replaces).await?;
+            call.store()
+                .vacate(
+                    &bucket.record,
+                    self.from,
+                    Some((self.to.to_owned().into(), links)),
+                    None,
+                    call.deadline(),
+                )
+                .await?;
+            return Ok(Some(is_replaced));
+        }
         match call.store().rename_file(rename, &granted.source.record, call.origin(), call.deadline()).await {
             Ok(_) => Ok(Some(is_replaced)),
             Err(StoreError::Rejected(
@@ -117,6 +131,23 @@ impl FileMove<'_> {
             )) => Ok(None),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// The site that can rename a file whose data is not here. Only this site can decide a condition as the home site, and
+    /// see the upload that completes an editor's save of a shared file.
+    async fn keeper(
+        &self,
+        call: &Call<'_>,
+        bucket: &Bucket,
+        rename: &RenameVersion,
+    ) -> Result<Option<Keeper>, Failure> {
+        let may_be_save = !matches!(rename.links, Links::Follow | Links::End);
+        if rename.is_conditional
+            || (may_be_save && call.fresh.is_shared_file(&bucket.record, self.from).await?)
+        {
+            return Ok(None);
+        }
+        Ok(call.store().keeper(bucket.record.id, &call.origin()).await?)
     }
 
     async fn is_repeated(&self, call: &Call<'_>, bucket: &Bucket) -> Result<bool, Failure> {

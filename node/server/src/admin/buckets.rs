@@ -39,7 +39,7 @@ const NO_TRASH: &str = "this bucket is not replicated, so it has a trash only fr
 const CONFLICTS: usize = 1000;
 
 /// Reads where an answer about the versions of a bucket is to go on.
-fn place(text: Option<&str>) -> Result<Option<VersionPlace>, AdminError> {
+pub(super) fn place(text: Option<&str>) -> Result<Option<VersionPlace>, AdminError> {
     let read = |text: &str| {
         let (order, key) = text.split_once(':')?;
         Some(VersionPlace { key: Bytes::copy_from_slice(key.as_bytes()), order: order.parse().ok()? })
@@ -48,7 +48,7 @@ fn place(text: Option<&str>) -> Result<Option<VersionPlace>, AdminError> {
     text.map(|text| read(text).ok_or_else(invalid)).transpose()
 }
 
-fn place_text(place: &VersionPlace) -> String {
+pub(super) fn place_text(place: &VersionPlace) -> String {
     format!("{}:{}", place.order, String::from_utf8_lossy(&place.key))
 }
 
@@ -153,6 +153,7 @@ impl Handler for ReplicateBucket {
             loses_changes: self.force.unwrap_or(false),
             deletions_max: self.deletions_max,
             document: None,
+            prefixes: None,
         };
         let bucket = sharing.bucket.clone();
         let shared = sites(node)?.share(sharing).await?;

@@ -146,6 +146,7 @@ impl From<SitesError> for AdminError {
             | SitesError::AskHome { .. }
             | SitesError::CopyIsLocked { .. }
             | SitesError::NotHandedOver { .. }
+            | SitesError::KeeperLacksData { .. }
             | SitesError::NotConfirmed { .. }
             | SitesError::NotConnected { .. }
             | SitesError::NothingToReturn

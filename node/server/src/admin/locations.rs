@@ -35,9 +35,10 @@ impl Handler for LocateFiles {
         let page = fresh.locate(bucket, self.path, self.place.unwrap_or_default().into()).await?;
         let text = |key: &Bytes| String::from_utf8_lossy(key).into_owned();
         let describe = |(key, bytes, copies): (Bytes, u64, Copies)| {
-            let Copies { stored_at, mut pending, paused_at, damaged_at, is_arriving, .. } = copies;
+            let Copies { stored_at, mut pending, paused_at, quota_full_at, damaged_at, is_arriving, .. } =
+                copies;
             pending.extend(is_arriving.then(|| page.site.clone()));
-            FileLocation { key: text(&key), bytes, stored_at, pending, paused_at, damaged_at }
+            FileLocation { key: text(&key), bytes, stored_at, pending, paused_at, quota_full_at, damaged_at }
         };
         let place = page.last.as_ref().map(text);
         Ok(FileLocations { files: page.files.into_iter().map(describe).collect(), unreachable, place })

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use crate::admin::error::AdminError;
 use crate::admin::handler::{Handler, Route};
+use crate::admin::one_space::describe_bucket;
 use crate::admin::sites::sites;
 use crate::serve::Node;
 
@@ -30,6 +31,7 @@ impl Handler for ListLosses {
             settings: Vec::new(),
             accounts: Vec::new(),
             buckets: Vec::new(),
+            incomplete: Vec::new(),
             objects: Vec::new(),
             place: None,
         };
@@ -52,6 +54,9 @@ impl Handler for ListLosses {
             for mucura_sites::LostBucket { name, owner, site } in sites.lost_buckets().await? {
                 answer.buckets.push(LostBucket { bucket: name, owner, site });
             }
+            answer.incomplete.extend(
+                sites.kept_buckets().await?.into_iter().filter(|it| it.has_losses).map(describe_bucket),
+            );
         }
         let objects = sites.lost_objects(after, PAGE).await?;
         let last = objects.last().filter(|_| objects.len() == PAGE).map(|last| last.place);

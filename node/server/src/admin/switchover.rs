@@ -20,9 +20,16 @@ fn direction(to: Option<String>, is_failback: bool) -> Result<Direction, AdminEr
 
 impl Handler for PlanSwitchover {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<SwitchoverPlan, AdminError> {
-        let mucura_sites::SwitchoverPlan { to, buckets, unreplicated, accounts, immovable_accounts, .. } =
-            sites(node)?.plan_switchover(direction(self.to, self.failback)?).await?;
-        Ok(SwitchoverPlan { to, buckets, unreplicated, accounts, immovable_accounts })
+        let mucura_sites::SwitchoverPlan {
+            to,
+            buckets,
+            unreplicated,
+            partly_kept,
+            accounts,
+            immovable_accounts,
+            ..
+        } = sites(node)?.plan_switchover(direction(self.to, self.failback)?).await?;
+        Ok(SwitchoverPlan { to, buckets, unreplicated, partly_kept, accounts, immovable_accounts })
     }
 }
 

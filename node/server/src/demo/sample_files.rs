@@ -28,6 +28,13 @@ pub(super) fn all() -> [Vec<(&'static str, String)>; 2] {
     ]
 }
 
+/// A file that is too large to travel with its name, so that a second site only lists it.
+pub(super) fn job_output() -> (&'static str, String) {
+    let masses = spectrum().flat_map(|(mass, events)| (0..events).map(move |_| mass));
+    let lines: String = masses.enumerate().map(|(event, mass)| format!("{event},{mass}\n")).collect();
+    ("job-output.csv", format!("event,mass_gev\n{lines}"))
+}
+
 /// The mass in GeV and the number of events of each bin.
 fn spectrum() -> impl Iterator<Item = (i32, i32)> {
     (60..120).map(|mass| (mass, 12 + 2400 / (9 + (mass - 91) * (mass - 91))))

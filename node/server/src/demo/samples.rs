@@ -7,13 +7,14 @@ use bytes::Bytes;
 use http::{Method, Request, header};
 use mucura_admin_api::calls::accounts::InviteUser;
 use mucura_admin_api::calls::groups::{CreateGroup, GroupRole, SetGroupMember};
+use mucura_admin_api::calls::one_space::SetOneSpace;
 use mucura_backends::{Dialer, Outbound};
 use mucura_runtime::{Runtime, read_file, replace_file};
 use mucura_server_http::WebClient;
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::config::RootKey;
 use crate::demo::sample_files::{self, SHARED_FOLDER};
@@ -24,20 +25,28 @@ const GROUP: &str = "dimuon";
 /// This empty file says that a demo has its samples. Earlier releases would refuse another field in its state.
 const MARKER_FILE: &str = "has-samples";
 const TIMEOUT: Duration = Duration::from_secs(60);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 const CA_BYTES_MAX: usize = 64 << 10;
 
 /// Adds the samples if the demo is new and is to have them. Returns the lines with the researchers' links, if it has any.
-pub(super) async fn prepare(runtime: &Runtime, demo: &Demo, options: &DemoOptions) -> anyhow::Result<String> {
+/// With several sites, these have one space, and the second researcher is at the second site.
+pub(super) async fn prepare(
+    runtime: &Runtime,
+    sites: &[&Demo],
+    options: &DemoOptions,
+) -> anyhow::Result<String> {
+    let demo = *sites.first().context("no site")?;
+    let homes = [demo, sites.get(1).copied().unwrap_or(demo)];
     let marker = demo.dir.join(MARKER_FILE);
     if options.samples && demo.is_new && mucura_console::licences().is_ok() {
-        let added = async { timeout(TIMEOUT, add(runtime, demo, options.sites > 1)).await? };
+        let added = async { timeout(TIMEOUT, add(runtime, sites, homes)).await? };
         added.await.context("create the sample researchers; start the demo again to run it without them")?;
         replace_file(&*runtime.disk, &marker, &[])?;
     }
     if !runtime.disk.exists(&marker)? {
         return Ok(String::new());
     }
-    let line = |name: &str| {
+    let line = |(name, demo): (&str, &Demo)| {
         let link = mucura_console::researcher_link(
             &demo.running_console(),
             &demo.state.secret_key,
@@ -48,21 +57,36 @@ pub(super) async fn prepare(runtime: &Runtime, demo: &Demo, options: &DemoOption
     };
     Ok(format!(
         "\nStart here: open the web console as one of two sample researchers.\n{}",
-        RESEARCHERS.map(line).concat()
+        String::from_iter(RESEARCHERS.into_iter().zip(homes).map(line))
     ))
 }
 
-async fn add(runtime: &Runtime, demo: &Demo, replicate: bool) -> anyhow::Result<()> {
-    let (admin, [owner, colleague]) = (demo.client()?, RESEARCHERS);
-    let mut browser = Browser::new(runtime, demo)?;
+/// Repeats a step until the changes of another site that it needs have arrived. The caller limits the time.
+async fn once_known<T, E>(mut step: impl AsyncFnMut() -> Result<T, E>) {
+    while step().await.is_err() {
+        sleep(RETRY_DELAY).await;
+    }
+}
+
+async fn add(runtime: &Runtime, sites: &[&Demo], homes: [&Demo; 2]) -> anyhow::Result<()> {
+    for site in sites {
+        for other in sites.iter().filter(|other| other.state.name != site.state.name) {
+            site.client()?.call(&SetOneSpace { site: other.state.name.clone(), enabled: true }).await?;
+        }
+    }
+    let (admin, [owner, colleague], replicate) = (homes[0].client()?, RESEARCHERS, false);
+    let mut browser = Browser::new(runtime, homes[0])?;
     admin.call(&CreateGroup { name: GROUP.to_owned(), manager: None, replicate }).await?;
     // The owner of the shared folder comes last, and so is still signed in afterwards.
-    for (name, files) in RESEARCHERS.into_iter().zip(sample_files::all()).rev() {
-        let invited = admin
+    for ((name, home), files) in RESEARCHERS.into_iter().zip(homes).zip(sample_files::all()).rev() {
+        browser = Browser::new(runtime, home)?;
+        let invited = home
+            .client()?
             .call(&InviteUser { name: name.to_owned(), email: None, lifetime_s: None, replicate })
             .await?;
         let role = Some(if name == owner { GroupRole::Manager } else { GroupRole::Writer });
-        admin.call(&SetGroupMember { group: GROUP.to_owned(), user: name.to_owned(), role }).await?;
+        let member = SetGroupMember { group: GROUP.to_owned(), user: name.to_owned(), role };
+        once_known(async || admin.call(&member).await).await;
         let password = hex::encode(RootKey::random(runtime)?.secret_key);
         let invitation: http::Uri = invited.url.parse()?;
         browser
@@ -75,7 +99,15 @@ async fn add(runtime: &Runtime, demo: &Demo, replicate: bool) -> anyhow::Result<
     let share = serde_json::json!({
         "bucket": format!("user-{owner}"), "folder": SHARED_FOLDER, "recipient": colleague, "write": true,
     });
-    browser.send(Method::POST, "/api/v1/CreateShare", share.to_string()).await
+    browser.send(Method::POST, "/api/v1/CreateShare", share.to_string()).await?;
+    if sites.len() > 1 {
+        let (key, text) = sample_files::job_output();
+        browser.send(Method::PUT, &format!("/s3/user-{owner}/{key}"), text).await?;
+        let mark =
+            serde_json::json!({ "bucket": format!("user-{owner}"), "folder": SHARED_FOLDER, "kept": true });
+        once_known(async || browser.send(Method::POST, "/api/v1/KeepFolder", mark.to_string()).await).await;
+    }
+    Ok(())
 }
 
 /// Sends requests to the console, with the cookie of the last sign-in.

@@ -25,7 +25,7 @@ pub(super) async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Resu
             done = start(runtime, &options, &mut sites, &mut lines) => done?,
             () = signals.stop() => return Ok(()),
         }
-        let researchers = samples::prepare(runtime, sites.first().context("no site")?, &options).await?;
+        let researchers = samples::prepare(runtime, &sites.iter().collect::<Vec<_>>(), &options).await?;
         let states: Vec<_> = sites.iter().map(|site| (&site.state, site.dir.as_path())).collect();
         print(&match options.json {
             true => {

@@ -108,7 +108,7 @@ pub async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Result<()> 
             ready = demo.start_all() => ready?,
             () = signals.stop() => return Ok(()),
         }
-        demo.announce(options.json, &samples::prepare(runtime, &demo, &options).await?)?;
+        demo.announce(options.json, &samples::prepare(runtime, &[&demo], &options).await?)?;
         demo.serve(&mut signals).await
     };
     let result = run.await;

@@ -124,13 +124,17 @@ async fn other_sites(node: &Node) -> Vec<OtherSiteSample> {
     let Some(sites) = &node.member.sites else { return Vec::new() };
     let (Ok(peers), Ok(buckets)) = (sites.peers().await, sites.buckets().await) else { return Vec::new() };
     let now = Timestamp(node.runtime.clock.now_ms());
+    let Ok(kept) = sites.kept_buckets().await else { return Vec::new() };
     let sample = |peer: PeerStatus| {
+        let of_keeper = || kept.iter().filter(|bucket| bucket.keeper == peer.record.name);
         let held = buckets.iter().filter(|bucket| bucket.site == peer.record.name && bucket.held.is_some());
         OtherSiteSample {
             connected: !peer.connected.is_empty(),
             behind_s: peer.behind.ms(now).map(|ms| ms / 1000),
             behind_bytes: peer.behind.bytes,
             held_buckets: u64::try_from(held.count()).unwrap_or(u64::MAX),
+            kept_bytes: of_keeper().map(|bucket| bucket.stored_bytes).sum(),
+            far_bytes: of_keeper().map(|bucket| bucket.absent.bytes).sum(),
             name: peer.record.name,
         }
     };

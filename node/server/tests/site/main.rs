@@ -23,6 +23,7 @@ mod links;
 mod metadata_copies;
 mod names;
 mod network_drives;
+mod one_space;
 mod operations;
 mod permissions;
 mod plans;

@@ -6,7 +6,7 @@ use crate::harness::{Site, User, wait_for};
 use crate::share_bounds::two_sites;
 
 /// Returns the buckets that have moved.
-async fn switch_over(site: &Site, to: &str, failback: bool) -> Vec<Value> {
+pub(crate) async fn switch_over(site: &Site, to: &str, failback: bool) -> Vec<Value> {
     let (mut moved, mut place) = (Vec::new(), Value::Null);
     loop {
         let step = site.admin("SwitchOver", json!({ "to": to, "failback": failback, "place": place })).await;

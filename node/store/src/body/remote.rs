@@ -16,6 +16,7 @@ use mucura_types::WriteId;
 
 use crate::body::read::ObjectStream;
 use crate::error::StoreError;
+use crate::objects::folder_rename::RenameAuthority;
 use crate::objects::replicas::{OtherSites, SentBody, TakenVersion};
 
 /// What a record that is sent to another site has in place of a body that does not travel with it.
@@ -57,6 +58,8 @@ pub(crate) struct RemoteSources {
     /// Not set if the node takes no part in replication between sites. The reference is weak, because the
     /// replication holds the store, and a closed store must release its drives.
     pub(crate) other_sites: OnceLock<Weak<dyn OtherSites>>,
+    /// Acts in the folder renames that other sites ask this one for.
+    pub(crate) rename_authority: OnceLock<Weak<dyn RenameAuthority>>,
 }
 
 impl RemoteSources {

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use mucura_identity::names;
 use mucura_identity::users::BUCKETS_MAX;
 use mucura_metadata as metadata;
+use mucura_metadata::keeping::keeping;
 use mucura_metadata::keys_ahead::Listed;
 use mucura_metadata::usage::{CEILINGS_FORMAT_VERSION, has_protected_trash};
 use mucura_metadata::{
@@ -16,6 +17,9 @@ use tokio::time::Instant;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::store::Store;
+
+/// For the deletion of a bucket after the wait for its other sites.
+const DELETION_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 
 impl Store {
     /// Creates a bucket. It is created once, even if the command must be sent again.
@@ -56,7 +60,26 @@ impl Store {
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let command = DeleteBucket { name: name.to_owned(), id };
-        self.metadata().gateway.once_from(origin, command, deadline).await
+        let deleted = self.metadata().gateway.once_from(origin.clone(), command.clone(), deadline).await;
+        if !matches!(deleted, Err(StoreError::Rejected(Rejection::WrittenAtSites))) {
+            return deleted;
+        }
+        // The owner of a bucket with a keeper has not chosen to replicate it, and so need not end that first.
+        let read =
+            move |view: &dyn View| Ok((keeping(view, id)?, metadata::bucket_by_id_is_empty(view, id)?));
+        match self.metadata().read(read).await? {
+            (None, _) => return deleted,
+            (_, false) => return Err(Rejection::BucketNotEmpty.into()),
+            (_, true) => {}
+        }
+        let sites = self.objects().remote.other_sites()?;
+        sites.set_writes(id, false).await?;
+        let deleted =
+            self.metadata().gateway.once_from(origin, command, Instant::now() + DELETION_TIMEOUT).await;
+        if matches!(deleted, Err(StoreError::Rejected(_))) {
+            sites.set_writes(id, true).await?;
+        }
+        deleted
     }
 
     /// Changes a setting of a bucket.

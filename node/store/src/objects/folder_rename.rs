@@ -43,6 +43,8 @@ impl From<ListedObject<VersionRecord>> for FolderFile {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Rename,
+    /// Its data is at another site. The keeper of the bucket renames it, or else it is copied.
+    RenameElsewhere,
     /// It is copied and then deleted.
     Copy,
     /// It stays under its old name.

@@ -24,6 +24,8 @@ pub enum ForwardedApi {
     /// S3 as the console uses it.
     Browser,
     SelfService,
+    /// The body has commands for the keeper of a bucket, and the head is empty.
+    Keeper,
 }
 
 /// The head of an HTTP request whose caller has been authenticated.

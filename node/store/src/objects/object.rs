@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Attributes, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin, Outcome,
-    PutLocally, PutMovedObject, PutObject, ReplyType, Returning, Seal, StoredVersion, VersionId,
+    PutLocally, PutMovedObject, PutObject, Rejection, ReplyType, Returning, Seal, StoredVersion, VersionId,
     VersionRecord, WriteCondition, Written,
 };
 use mucura_s3_wire::checksum::{BodyPlan, Digests};
@@ -175,7 +175,13 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<VersionId, StoreError> {
-        self.metadata().gateway.once_from(origin, change, deadline).await
+        match self.metadata().gateway.once_from(origin.clone(), change.clone(), deadline).await {
+            Err(error @ StoreError::Rejected(Rejection::BytesElsewhere)) => {
+                let keeper = self.keeper(change.bucket, &origin).await?.ok_or(error)?;
+                self.at_keeper(&keeper, &origin, (change, 0)).await
+            }
+            result => result,
+        }
     }
 }
 

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use mucura_metadata::hold::{Hold, HoldCause, hold};
+use mucura_metadata::keeping::KeepingRefusal;
 use mucura_metadata::placement::current_copy;
 use mucura_metadata::replicas::{DamagedBody, is_damaged};
 use mucura_metadata::{
@@ -115,6 +116,18 @@ pub struct TakenVersion {
     pub owner: UserId,
 }
 
+/// What the replication configuration of a bucket asks for.
+#[derive(Clone, Debug, Default)]
+pub struct OwnersSharing {
+    pub bucket: String,
+    /// The names of all other sites that are to have the bucket. Without any, the configuration is deleted.
+    pub sites: Vec<String>,
+    /// The prefixes that these sites are to keep; `None` for the whole bucket.
+    pub prefixes: Option<Vec<Bytes>>,
+    /// The configuration as the client has sent it.
+    pub document: Option<Bytes>,
+}
+
 /// What clients want of other sites: objects that are not here yet, and that they share a bucket. Implemented by a layer above.
 pub trait OtherSites: Send + Sync + 'static {
     /// Streams a range of a version. Its bytes are those that a client gets, even if the other site has them encrypted.
@@ -133,14 +146,10 @@ pub trait OtherSites: Send + Sync + 'static {
         start: u64,
     ) -> BoxFuture<'_, Result<(Vec<SentBody>, ObjectStream), StoreError>>;
 
-    /// Has just these other sites share a bucket. They are given by their names. `document` is the replication
-    /// configuration in which a client has asked for it.
-    fn share(
-        &self,
-        bucket: String,
-        sites: Vec<String>,
-        document: Option<Bytes>,
-    ) -> Pin<Box<dyn Future<Output = Result<(), StoreError>> + Send + '_>>;
+    fn share(&self, wanted: OwnersSharing) -> BoxFuture<'_, Result<(), StoreError>>;
+
+    /// Lets the other sites of a bucket accept writes, or stops that and waits until all sites have all changes.
+    fn set_writes(&self, bucket: BucketId, is_anywhere: bool) -> BoxFuture<'_, Result<(), StoreError>>;
 
     /// Sends a request to the site with this name. The buckets are those that the request reads or changes.
     fn forward<'a>(
@@ -305,16 +314,12 @@ impl Store {
     ///
     /// # Errors
     /// `Rejected`: there is no such site, or the bucket belongs to another one; `NotHandedOver`; `Unavailable`.
-    pub async fn share(
-        &self,
-        bucket: &str,
-        sites: Vec<String>,
-        document: Option<Bytes>,
-    ) -> Result<(), StoreError> {
+    pub async fn share(&self, wanted: OwnersSharing) -> Result<(), StoreError> {
         let remote = &self.objects().remote;
         match remote.other_sites.get() {
-            Some(_) => remote.other_sites()?.share(bucket.to_owned(), sites, document).await,
-            None if sites.is_empty() => Ok(()),
+            Some(_) => remote.other_sites()?.share(wanted).await,
+            None if wanted.sites.is_empty() => Ok(()),
+            None if wanted.prefixes.is_some() => Err(Rejection::Keeping(KeepingRefusal::NoAgreement).into()),
             None => Err(Rejection::NoSuchPeer.into()),
         }
     }

@@ -287,7 +287,7 @@ impl RestorePlan {
         if current.as_ref().is_some_and(|(_, it)| it.key_at(to, *since) == Some(to)) {
             return Ok(Step::Occupied);
         }
-        if Obstacle::of(version, self.now).is_some() {
+        if Obstacle::at_any_site(version, self.now).is_some() {
             return Ok(Step::Denied(AccountError::Conflict("the version cannot be renamed".into())));
         }
         if let (VersionSource::Stored(_), Err(denial)) = (&source, grant.check_removal(from)) {

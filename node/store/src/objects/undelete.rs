@@ -12,7 +12,9 @@ use tokio::time::Instant;
 
 use super::restore_plan::{Change, RestorePlan, Step};
 use crate::body::presence::{Presence, Probe};
+use crate::body::remote::Location;
 use crate::error::StoreError;
+use crate::objects::keeper::Keeper;
 use crate::store::Store;
 
 /// Objects that come back side by side.
@@ -121,15 +123,20 @@ fn halfway_to(deadline: Instant) -> Instant {
 }
 
 impl Store {
-    /// Returns the command of a change, or why it must not be sent. A version that is out of reach may return to a free
+    /// Returns the command of a change with the size of its file if the keeper must execute it, or why it must not be sent. A version that is out of reach may return to a free
     /// key, because it could otherwise expire before its drives are back. Nothing expires during the hold after a rebuild.
     async fn check_data(
         &self,
         change: Change,
+        keeper: Option<&Keeper>,
         deadline: Instant,
-    ) -> Result<Result<Command, &'static str>, StoreError> {
+    ) -> Result<Result<(Command, Option<u64>), &'static str>, StoreError> {
         let Change { command, version, replaces_file } = change;
-        let Some(version) = version else { return Ok(Ok(command)) };
+        let Some(version) = version else { return Ok(Ok((command, None))) };
+        if !Location::of(&version.body).is_held() {
+            let elsewhere = "the data of this version is only at another site, so restore it there";
+            return Ok(keeper.map(|_| (command, Some(version.summary.size))).ok_or(elsewhere));
+        }
         let probe = if replaces_file { Probe::AtLeastOneChunk } else { Probe::DoubtfulChunks };
         Ok(match self.objects().presence(version, probe, deadline).await? {
             Presence::Lost => Err("this site cannot find the data of this version, so it is not restored"),
@@ -139,7 +146,7 @@ impl Store {
             Presence::OutOfReach if self.metadata().read(metadata::unended_rebuild).await?.is_some() => {
                 Err("the data of this version has not been found since the site was rebuilt; try again later")
             }
-            Presence::OutOfReach | Presence::Present => Ok(command),
+            Presence::OutOfReach | Presence::Present => Ok((command, None)),
         })
     }
 
@@ -153,6 +160,7 @@ impl Store {
         deadline: Instant,
     ) -> Result<Result<(), AccountError>, StoreError> {
         let origin = Origin { user: Some(grant.user()), ..Origin::default() };
+        let keeper = self.keeper(grant.bucket(), &origin).await?;
         let plan = RestorePlan {
             keys: self.node_keys().clone(),
             now: Timestamp(self.metadata().clock.now_ms()),
@@ -163,12 +171,17 @@ impl Store {
         };
         let conflict = |text: String| Ok(Err(AccountError::Conflict(text.into())));
         match self.metadata().scan(move |view| plan.one_version(view, place, options)).await? {
-            Step::Send(change) => match self.check_data(*change, halfway_to(deadline)).await? {
-                Ok(command) => {
-                    self.metadata().gateway.once_from(origin, command, deadline).await.map(|_| Ok(()))
+            Step::Send(change) => {
+                match self.check_data(*change, keeper.as_ref(), halfway_to(deadline)).await? {
+                    Ok((command, Some(size))) if let Some(keeper) = &keeper => {
+                        self.at_keeper(keeper, &origin, (command, size)).await.map(|_| Ok(()))
+                    }
+                    Ok((command, _)) => {
+                        self.metadata().gateway.once_from(origin, command, deadline).await.map(|_| Ok(()))
+                    }
+                    Err(reason) => conflict(reason.to_owned()),
                 }
-                Err(reason) => conflict(reason.to_owned()),
-            },
+            }
             Step::Denied(denial) => Ok(Err(denial)),
             Step::Failed(error) => Err(error),
             Step::Occupied => conflict("another file has this name now".to_owned()),
@@ -219,37 +232,50 @@ impl Store {
                     Step::Failed(error) => return Err(error),
                 }
             }
-            let (checks_end, (keys, changes)) =
-                (halfway_to(deadline), changes.into_iter().unzip::<_, _, Vec<_>, Vec<_>>());
-            let checks =
-                stream::iter(changes).map(|change| self.check_data(change, checks_end)).buffered(AT_ONCE);
-            let (checked, mut commands): (Vec<_>, _) = (checks.try_collect().await?, Vec::new());
-            for (key, checked) in keys.into_iter().zip(checked) {
-                match checked {
-                    Ok(_) if wanted.is_dry_run => page.add(key, None),
-                    Ok(command) => commands.push((key, command)),
-                    Err(_) => page.add(key, Some(SkipReason::Unreadable)),
-                }
-            }
             let origin = Origin {
                 kind: wanted.selection.origin,
                 user: Some(wanted.grant.user()),
                 ..Origin::default()
             };
+            let (keeper, mut far) = (self.keeper(id, &origin).await?, Vec::new());
+            let (checks_end, (keys, changes)) =
+                (halfway_to(deadline), changes.into_iter().unzip::<_, _, Vec<_>, Vec<_>>());
+            let checks = stream::iter(changes)
+                .map(|change| self.check_data(change, keeper.as_ref(), checks_end))
+                .buffered(AT_ONCE);
+            let (checked, mut commands): (Vec<_>, _) = (checks.try_collect().await?, Vec::new());
+            for (key, checked) in keys.into_iter().zip(checked) {
+                match checked {
+                    Ok(_) if wanted.is_dry_run => page.add(key, None),
+                    Ok((command, None)) => commands.push((key, command)),
+                    Ok((command, Some(size))) => far.push((key, (command, size))),
+                    Err(_) => page.add(key, Some(SkipReason::Unreadable)),
+                }
+            }
             let (keys, commands): (Vec<_>, Vec<_>) = commands.into_iter().unzip();
             let mut done = stream::iter(commands)
                 .map(|command| self.metadata().gateway.repeatable_from(origin.clone(), command, deadline))
                 .buffered(AT_ONCE)
                 .zip(stream::iter(keys));
             while let Some((result, key)) = done.next().await {
-                match result {
-                    Ok(_) => page.add(key, None),
-                    Err(StoreError::Rejected(Rejection::PreconditionFailed)) => {
-                        page.add(key, Some(SkipReason::NameTaken))
+                page.add_result(key, result.map(drop))?;
+            }
+            if let Some(keeper) = &keeper {
+                let (keys, commands): (Vec<_>, Vec<_>) = far.into_iter().unzip();
+                let outcomes = match self.all_at_keeper(keeper, &origin, commands).await {
+                    Err(StoreError::Elsewhere) => vec![Err(Rejection::BytesElsewhere); keys.len()],
+                    outcomes => outcomes?,
+                };
+                for (key, outcome) in keys.into_iter().zip(outcomes) {
+                    match outcome {
+                        // The keeper's trash may have expired, or it never got the data.
+                        Err(
+                            Rejection::NoSuchVersion | Rejection::BytesElsewhere | Rejection::NotRenamable,
+                        ) => {
+                            page.add(key, Some(SkipReason::Unreadable));
+                        }
+                        outcome => page.add_result(key, outcome.map(drop).map_err(StoreError::from))?,
                     }
-                    // Somebody else was faster.
-                    Err(StoreError::Rejected(Rejection::NoSuchVersion)) => {}
-                    Err(error) => return Err(error),
                 }
             }
             Ok(page)
@@ -258,6 +284,19 @@ impl Store {
 }
 
 impl UndeletedPage {
+    fn add_result(&mut self, key: Bytes, result: Result<(), StoreError>) -> Result<(), StoreError> {
+        match result {
+            Ok(()) => self.add(key, None),
+            Err(StoreError::Rejected(Rejection::PreconditionFailed)) => {
+                self.add(key, Some(SkipReason::NameTaken))
+            }
+            // Somebody else was faster.
+            Err(StoreError::Rejected(Rejection::NoSuchVersion)) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
     fn add(&mut self, key: Bytes, skipped: Option<SkipReason>) {
         match skipped {
             None => self.restored += 1,

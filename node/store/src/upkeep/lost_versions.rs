@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
+use mucura_metadata::keeping::keeping;
 use mucura_metadata::{
     BucketRecord, ExecuteError, GiveUpBody, MissingBody, VersionPlace, Versioning, View, bucket_by_id,
     current_version, format_version, is_searching, last_removed, lost_sites, missing_bodies,
@@ -74,13 +75,16 @@ pub(super) async fn give_up_lost(metadata: &SiteMetadata) -> Result<u64, StoreEr
 }
 
 /// Whether a version is to be given up without asking other sites. That is so if no other site has the bucket, or if all
-/// were asked before this site became its home.
+/// were asked before this site became its home. In a bucket with a keeper, only an operator purges such versions.
 fn is_due(
     view: &dyn View,
     own: SiteId,
     bucket: &BucketRecord,
     missing: &MissingBody,
 ) -> Result<bool, ExecuteError> {
+    if !bucket.is_detached() && keeping(view, bucket.id)?.is_some() {
+        return Ok(false);
+    }
     let removes = format_version(view)? >= 2;
     let Some(replication) = bucket.replication.as_ref().filter(|replication| replication.has_peers()) else {
         return Ok(removes || !missing.is_given_up || has_fallback(view, own, bucket, missing)?);

@@ -33,6 +33,7 @@ impl Store {
     /// Has the leader complete the folder renames whose gateways have stopped.
     pub fn resume_renames(&self, authority: Arc<dyn RenameAuthority>) {
         let objects = self.objects().clone();
+        objects.remote.rename_authority.get_or_init(|| Arc::downgrade(&authority));
         self.run(move || ResumeRenames {
             objects: objects.clone(),
             authority: authority.clone(),

@@ -1,9 +1,11 @@
 //! What operators of linked sites ask of a node, and the versions that the sites share.
 
 use bytes::Bytes;
+use mucura_metadata::keeping::{KeepingChange, absent};
+use mucura_metadata::usage::Amount;
 use mucura_metadata::{
-    BucketChange, BucketDocument, BucketRecord, ChangeVersion, Completion, ExecuteError, Scope, TrimFeed,
-    VersionChange, VersionId, VersionQuery, missing_body,
+    Body, BucketChange, BucketDocument, BucketRecord, ChangeKeeping, ChangeVersion, Completion, ExecuteError,
+    Scope, TrimFeed, VersionChange, VersionId, VersionQuery, missing_body, versions_from,
 };
 use mucura_sites::{Sharing, Sites, SitesError};
 use mucura_store::Fresh;
@@ -103,15 +105,52 @@ impl Handler {
         Ok(Reply::Done)
     }
 
-    pub(super) async fn share(&self, with: Vec<String>) -> Result<Reply, Failure> {
-        let sharing = Sharing {
-            bucket: self.bucket_name.to_owned(),
-            to: with,
-            writes_anywhere: None,
-            loses_changes: false,
-            deletions_max: None,
-            document: None,
-        };
+    pub(super) async fn enable_one_space(&self, with: &str) -> Result<Reply, Failure> {
+        self.sites()?.set_one_space(with, true).await.map_err(refused)?;
+        Ok(Reply::Done)
+    }
+
+    pub(super) async fn mark(&self, prefix: String, is_kept: bool) -> Result<Reply, Failure> {
+        let bucket = self.bucket(&self.fresh().await?).await?;
+        let change = ChangeKeeping { bucket, change: KeepingChange::Mark { prefix: prefix.into(), is_kept } };
+        self.store.change_keeping(change, self.deadline).await.map(|()| Reply::Done).map_err(failure_of)
+    }
+
+    /// Refuses while a version is not at all the sites that keep it. Also recounts the data that is not here.
+    pub(super) async fn marks(&self) -> Result<Reply, Failure> {
+        let fresh = self.fresh().await?;
+        let bucket = self.record(&fresh).await?;
+        let (id, query) = (bucket.id, VersionQuery { max: PAGE, ..VersionQuery::default() });
+        let listed = fresh.list_versions(id, query).await.map_err(nothing_done)?.versions;
+        let versions = listed.into_iter().map(|listed| (listed.key, listed.order)).collect();
+        let copies = fresh.copies(&bucket, versions).await.map_err(nothing_done)?.unwrap_or_default();
+        if let Some(copies) = copies.iter().find(|copies| !copies.is_complete()) {
+            return Err(Failure::Refused(format!("a version is on its way: {copies:?}")));
+        }
+        let counts = self.consensus.read(move |view, _| {
+            let versions = versions_from(view, id, None, PAGE)?;
+            let far = versions.iter().filter(|listed| listed.version.body == Body::Elsewhere);
+            let recount =
+                far.fold(Amount::default(), |sum, it| sum.plus(Amount::object(it.version.summary.size)));
+            Ok::<_, ExecuteError>((absent(view, id)?.total(), recount))
+        });
+        match counts.await.map_err(|error| Failure::Refused(error.to_string()))? {
+            Ok((counted, recount)) if counted == recount => {}
+            other => {
+                return Err(Failure::Wrong(format!(
+                    "the absent data is counted, and recounted, as {other:?}"
+                )));
+            }
+        }
+        Ok(Reply::Marks(fresh.kept_folders(&bucket).await.map_err(nothing_done)?))
+    }
+
+    pub(super) async fn share(
+        &self,
+        with: Vec<String>,
+        prefixes: Option<Vec<Bytes>>,
+    ) -> Result<Reply, Failure> {
+        let sharing = Sharing { prefixes, ..Sharing::to(self.bucket_name.to_owned(), with) };
         self.sites()?.share(sharing).await.map_err(refused)?;
         Ok(Reply::Done)
     }

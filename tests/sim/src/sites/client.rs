@@ -17,7 +17,7 @@ use crate::value::ValueId;
 use crate::world::elapsed;
 
 /// Operations and their outcomes that a run of many seeds must meet.
-pub(crate) const OPERATIONS: [&str; 19] = [
+pub(crate) const OPERATIONS: [&str; 20] = [
     "put",
     "put unknown",
     "put refused",
@@ -33,6 +33,7 @@ pub(crate) const OPERATIONS: [&str; 19] = [
     "complete",
     "change of a setting",
     "tags",
+    "change of a mark",
     "legal hold",
     "deletion that a hold refused",
     "write that waits until the bucket is handed over",
@@ -96,8 +97,18 @@ impl SiteClient {
             }
             30..32 => self.visit_one_of(key, &of_key, number >= FIRST_WITH_DELETED_VERSIONS).await,
             32..34 => self.put_parts(key).await,
+            34 if self.shape.keeps_by_folder => self.mark(key).await,
             _ => self.set_tagging().await,
         }
+    }
+
+    /// Marks a key or all keys, or stops keeping them. The sites must agree on the result at the end.
+    async fn mark(&mut self, key: &str) {
+        let choices = &mut self.client.choices;
+        let (prefix, is_kept) =
+            (if choices.below(4) == 0 { "" } else { key }.to_owned(), choices.below(5) < 2);
+        let text = format!("keep {prefix:?} at all sites: {is_kept}");
+        self.change_setting("change of a mark", &text, Ask::Mark { prefix, is_kept }).await;
     }
 
     /// Reads or changes one of the versions of a key.
@@ -264,16 +275,21 @@ impl SiteClient {
 
     /// Changes a setting of the bucket, which is refused where the bucket does not have its home.
     async fn set_tagging(&mut self) {
+        let text = format!("{} at {:?}", self.client.name, elapsed());
+        let description = format!("set the tags of the bucket: {text}");
+        self.change_setting("change of a setting", &description, Ask::SetTagging { text }).await;
+    }
+
+    async fn change_setting(&mut self, kind: &'static str, description: &str, ask: Ask) {
         let Some((node, node_client)) = self.node() else { return };
         let history = &self.client.history;
         let at = self.client.at(node, &node_client, LIMIT);
-        let text = format!("{} at {:?}", self.client.name, elapsed());
-        let begun = history.begin(at, "change of a setting", &format!("set the tags of the bucket: {text}"));
+        let begun = history.begin(at, kind, description);
         let wanted = |reply| match reply {
             Reply::Done => Ok(()),
             other => Err(format!("answered {other:?}")),
         };
-        match history.ask(at, &begun, Ask::SetTagging { text }, wanted, &self.no(&[])).await {
+        match history.ask(at, &begun, ask, wanted, &self.no(&[])).await {
             Ok(()) => {
                 history.close(&begun, true, "done");
             }

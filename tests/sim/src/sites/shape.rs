@@ -20,6 +20,8 @@ pub(super) struct SitesShape {
     pub(super) keeps_versions: bool,
     /// Whether the last of three sites gets the bucket only while clients write at the others.
     pub(super) grows: bool,
+    /// Whether the sites have one space, so that only the first keeps the keys that are not marked.
+    pub(super) keeps_by_folder: bool,
     drives: usize,
     snapshot_log_bytes: u64,
 }
@@ -37,6 +39,7 @@ impl SitesShape {
             latency: choices.millis(20..125),
             keeps_versions: choices.below(2) == 0,
             grows: sites == 3 && choices.below(3) == 0,
+            keeps_by_folder: Choices::new(seed, "one space").below(3) == 0,
             drives: 1 + choices.below(2),
             snapshot_log_bytes: choices.within(8..64) << 10,
         }

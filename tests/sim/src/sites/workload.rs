@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mucura_metadata::ListedVersion;
+use mucura_store::KeptFolders;
 use tokio::time::{Instant, sleep};
 
 use super::client::{SiteClient, id_of};
@@ -97,7 +98,48 @@ impl Workload {
         // Each site must have all bytes itself by now.
         self.orders.isolate();
         sleep(Duration::from_secs(1)).await;
-        self.read_all(&last).await
+        if !self.shape.keeps_by_folder {
+            return self.read_all(&last).await;
+        }
+        self.read_kept(&last).await
+    }
+
+    /// Without any link, the keeper reads all versions, and the other sites those that are marked. A far one may fail, but
+    /// must not be reported as missing.
+    async fn read_kept(&self, last: &[ListedVersion]) -> Result<(), String> {
+        let marks = self.marks(0).await?;
+        for (site, listed) in
+            (0..self.shape.sites()).flat_map(|site| last.iter().map(move |listed| (site, listed)))
+        {
+            let is_kept = site == 0 || marks.is_marked(&String::from_utf8_lossy(&listed.key));
+            match self.read(self.first(site), listed, false).await {
+                Err(why) if is_kept || !why.contains("has not arrived") => return Err(why),
+                // Each of these waits for an unreachable site.
+                Err(_) => {
+                    self.console.history.coverage.count("far version in a partition");
+                    return self.read_marked(last, &marks).await;
+                }
+                Ok(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    async fn read_marked(&self, last: &[ListedVersion], marks: &KeptFolders) -> Result<(), String> {
+        for listed in last.iter().filter(|listed| marks.is_marked(&String::from_utf8_lossy(&listed.key))) {
+            for site in 1..self.shape.sites() {
+                self.read(self.first(site), listed, false).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The marks at a site, if it says that every version is where it is meant to be.
+    async fn marks(&self, site: usize) -> Result<KeptFolders, String> {
+        match self.console.ask(self.first(site), Ask::Marks).await? {
+            Reply::Marks(marks) => Ok(marks),
+            other => Err(format!("the marks are {other:?}")),
+        }
     }
 
     fn event(&self, what: &str) {
@@ -138,6 +180,10 @@ impl Workload {
         for (inviting, accepting) in self.lines.all().filter(|(from, to)| from < to) {
             console.until("two sites are linked", || self.link(inviting, accepting)).await?;
         }
+        for (site, with) in self.lines.all().filter(|_| self.shape.keeps_by_folder) {
+            let enable = || console.ask(self.first(site), Ask::OneSpace { with: site_name(with) });
+            console.until("a site enables one space", enable).await?;
+        }
         Ok(())
     }
 
@@ -170,7 +216,11 @@ impl Workload {
     /// Lets these sites have the bucket besides its home.
     async fn share(&self, sites: impl IntoIterator<Item = usize>) -> Result<(), String> {
         let with = sites.into_iter().map(site_name).collect();
-        self.console.ask_within(0, Ask::Share { with }, OPERATOR_LIMIT).await.map(drop)
+        let ask = match self.shape.keeps_by_folder {
+            true => Ask::SharePrefix { with, prefix: "a" },
+            false => Ask::Share { with },
+        };
+        self.console.ask_within(0, ask, OPERATOR_LIMIT).await.map(drop)
     }
 
     /// Waits until a site has the bucket. Gives false if it has none when all faults are over.
@@ -282,6 +332,12 @@ impl Workload {
                 other => return Err(format!("{} says {other:?}", site_name(site))),
             }
         }
+        for site in (1..self.shape.sites()).filter(|_| self.shape.keeps_by_folder) {
+            let (here, there) = (self.marks(0).await?, self.marks(site).await?);
+            if here != there {
+                return Err(format!("the marks differ: {here:?} and {there:?}"));
+            }
+        }
         if settings.iter().any(|setting| *setting != settings[0]) {
             return Err(format!("the tags of the bucket differ: {settings:?}"));
         }
@@ -317,10 +373,13 @@ impl Workload {
         let (version, range) = ((!is_current).then(|| id_of(listed)), 0..u64::MAX);
         let ask = Ask::Get { key: key.clone(), version, range: range.clone() };
         let what = format!("node{}: {key} version {}", node + 1, listed.order);
-        let found = match self.console.ask(node, ask).await.map_err(|why| format!("{what}: {why}"))? {
-            Reply::Got(found) => found,
-            other => return Err(format!("{what} is {other:?}")),
-        };
+        // A site waits for each node that may have a far version, until it knows that the link is down.
+        let limit = if self.shape.keeps_by_folder { OPERATOR_LIMIT } else { crate::client::LIMIT };
+        let found =
+            match self.console.ask_within(node, ask, limit).await.map_err(|why| format!("{what}: {why}"))? {
+                Reply::Got(found) => found,
+                other => return Err(format!("{what} is {other:?}")),
+            };
         let has_possible_tags = |got: &Got| {
             let tags = got.tags.iter().map(|(_, text)| text.as_str()).next();
             self.ledger.records().possible_tags(listed.order).contains(&tags)

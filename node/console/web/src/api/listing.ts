@@ -11,6 +11,9 @@ export interface Copies {
   stored_at?: string[];
   damaged_at?: string[];
   in_sync_ms?: number | null;
+  /** This and the next are absent too if a node with an older release responds. */
+  quota_full_at?: string[];
+  is_marked?: boolean;
   is_arriving: boolean;
   has_conflict: boolean;
 }
@@ -42,6 +45,13 @@ export interface FolderFacts {
   bytes: number | null;
 }
 
+export interface KeptFolders {
+  keeper: string | null;
+  /** Prefixes in order, each with whether all sites keep it. The longest match decides. */
+  marks: Array<[string, boolean]>;
+  can_change: boolean;
+}
+
 /** The JSON of `FolderPage` in node/files. */
 export interface FolderPage {
   folders: string[];
@@ -53,6 +63,8 @@ export interface FolderPage {
   totals: Totals;
   other_sites: string[];
   is_home: boolean;
+  /** A node of an earlier release does not say. */
+  kept?: KeptFolders;
 }
 
 export interface Version {

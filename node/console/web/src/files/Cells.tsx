@@ -6,7 +6,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { describeError } from "../api/errors";
 import type { Shares } from "../api/generated";
-import { listPage, listPages, type Totals } from "../api/listing";
+import { type KeptFolders, listPage, listPages, type Totals } from "../api/listing";
 import { REFRESH_MS } from "../api/queries";
 import type { Place } from "../api/s3";
 import { Slots } from "../concurrency";
@@ -37,10 +37,11 @@ interface Props {
   url: string;
   isSelected: boolean;
   otherSites: string[];
+  kept?: KeptFolders;
   shares?: Shares;
 }
 
-export function Cells({ folder, entry, url, isSelected, otherSites, shares }: Props): ReactNode {
+export function Cells({ folder, entry, url, isSelected, otherSites, kept, shares }: Props): ReactNode {
   const { file, facts, elsewhere } = entry;
   const [place, name] = [placeOfEntry(folder, entry), nameOfEntry(folder, entry)];
   const [bytes, changedMs] = [file?.size ?? facts?.bytes, file?.mtime_ms ?? facts?.modified_ms];
@@ -80,7 +81,11 @@ export function Cells({ folder, entry, url, isSelected, otherSites, shares }: Pr
       {otherSites.length > 0 && (
         <div role="gridcell" className="copies">
           {!elsewhere &&
-            (file ? <FileCopies copies={file.copies} otherSites={otherSites} /> : <CheckedCopies folder={place} />)}
+            (file ? (
+              <FileCopies copies={file.copies} otherSites={otherSites} />
+            ) : (
+              <CheckedCopies folder={place} kept={kept} />
+            ))}
         </div>
       )}
       <div role="gridcell" className="more">
@@ -125,16 +130,17 @@ export function totalsQuery(folder: Place): {
   return { queryKey: ["totals", folder], queryFn };
 }
 
-/** The state of a folder's copies takes a walk through its tree, so the person must ask for it. */
-function CheckedCopies({ folder }: { folder: Place }): ReactNode {
+/** The state of a folder's copies takes a walk through its tree, so the person must ask for it, unless it has a mark. */
+function CheckedCopies({ folder, kept }: { folder: Place; kept?: KeptFolders }): ReactNode {
+  const hasMark = kept?.marks.some(([path, isKept]) => path === folder.key && isKept) ?? false;
   const { data, error, isFetching, refetch } = useQuery({
     ...totalsQuery(folder),
-    enabled: ({ state }) => state.data !== undefined,
-    staleTime: Infinity,
+    enabled: ({ state }) => hasMark || state.data !== undefined,
+    staleTime: hasMark ? REFRESH_MS : Infinity,
     refetchInterval: ({ state }) => Boolean(state.data?.on_the_way) && REFRESH_MS,
   });
   if (error) return <Status tone="bad">{describeError(error)}</Status>;
-  if (data) return <FolderCopies totals={data} />;
+  if (data) return <FolderCopies totals={data} isMarked={hasMark} />;
   return (
     <button
       type="button"

@@ -17,6 +17,8 @@ export function FileCopies({ copies, otherSites }: { copies: Copies | null; othe
   if (copies.damaged_at?.length)
     return <Status tone="warn">{t("Damaged at {site}", { site: list(copies.damaged_at) })}</Status>;
   if (copies.has_conflict) return <Status tone="warn">{t("Changed at two sites")}</Status>;
+  if (copies.quota_full_at?.length)
+    return <Status tone="warn">{t("Your quota at {site} is full", { site: list(copies.quota_full_at) })}</Status>;
   if (copies.is_arriving)
     return <Status tone="busy">{t("Arriving from {site}", { site: copies.written_at ?? "" })}</Status>;
   if (copies.paused_at?.length)
@@ -28,14 +30,25 @@ export function FileCopies({ copies, otherSites }: { copies: Copies | null; othe
   if (copies.pending.length > 0)
     return <Status tone="busy">{t("On the way to {site}", { site: list(copies.pending) })}</Status>;
   const sites = copies.stored_at ?? [session.site, ...(copies.written_at ? [copies.written_at] : otherSites)];
+  if (copies.is_marked === false && sites.length === 1)
+    return <Status tone="quiet">{t("Only at {site}", { site: list(sites) })}</Status>;
   return <Status tone="good">{list(sites)}</Status>;
 }
 
-export function FolderCopies({ totals }: { totals: Totals }): ReactNode {
-  const { conflicts, on_the_way } = totals;
+/** `isMarked` is set if somebody has chosen to keep the folder at all sites. */
+export function FolderCopies({ totals, isMarked }: { totals: Totals; isMarked: boolean }): ReactNode {
+  const { conflicts, on_the_way, files } = totals;
   if (conflicts > 0)
     return (
       <Status tone="warn">{t("{count, plural, one {# conflict} other {# conflicts}}", { count: conflicts })}</Status>
+    );
+  if (isMarked)
+    return on_the_way > 0 ? (
+      <Status tone="busy">
+        {t("{safe, number} of {count, number} files safe", { safe: files - on_the_way, count: files })}
+      </Status>
+    ) : (
+      <Status tone="good">{t("Kept at all centres")}</Status>
     );
   if (on_the_way > 0)
     return (
@@ -43,7 +56,7 @@ export function FolderCopies({ totals }: { totals: Totals }): ReactNode {
         {t("{count, plural, one {# file on the way} other {# files on the way}}", { count: on_the_way })}
       </Status>
     );
-  return <Status tone="good">{t("{count, plural, one {# file} other {# files}}", { count: totals.files })}</Status>;
+  return <Status tone="good">{t("{count, plural, one {# file} other {# files}}", { count: files })}</Status>;
 }
 
 /** One line for each site. */
@@ -53,6 +66,8 @@ export function CopiesBySite({ copies, otherSites }: { copies: Copies | null; ot
     if (copies?.damaged_at?.includes(site)) return <Status tone="warn">{t("Damaged, and being restored")}</Status>;
     if (copies?.pending.includes(site) || (isHere && copies?.is_arriving))
       return <Status tone="busy">{t("On the way")}</Status>;
+    if (copies?.is_marked === false && !copies.stored_at?.includes(site))
+      return <Status tone="quiet">{t("Not kept")}</Status>;
     if (site === (copies?.written_at ?? session.site)) return <Status tone="good">{t("Original upload")}</Status>;
     if (copies?.written_at && !copies.stored_at && !isHere) return <Status tone="quiet">{t("Not known here")}</Status>;
     return <Status tone="good">{t("Arrived in full")}</Status>;

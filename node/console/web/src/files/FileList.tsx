@@ -5,7 +5,7 @@
 
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { type KeyboardEvent, type MouseEvent, type ReactNode, useEffect, useMemo, useRef, useState } from "react";
-import type { FolderFacts, ListedFile } from "../api/listing";
+import type { FolderFacts, KeptFolders, ListedFile } from "../api/listing";
 import { queries } from "../api/queries";
 import type { Place } from "../api/s3";
 import { useKnownShares } from "../sharing/affected";
@@ -37,6 +37,7 @@ interface Props {
   folder: Place;
   entries: Entry[];
   otherSites: string[];
+  kept?: KeptFolders;
   isSearch: boolean;
   selected: Set<string>;
   /** The key of the file whose details are open. */
@@ -255,7 +256,11 @@ export function FileList(props: Props): ReactNode {
               {...(dragged && !entry.elsewhere && dragSource(() => dragged(entry)))}
               {...(dragged && isFolder(place.key) && dragTarget(place))}
             >
-              <Cells {...{ folder, entry, isSelected, otherSites, shares }} url={props.urlOf(entry)} />
+              <Cells
+                {...{ folder, entry, isSelected, otherSites, shares }}
+                kept={props.kept}
+                url={props.urlOf(entry)}
+              />
             </div>
           );
         })}

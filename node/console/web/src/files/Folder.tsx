@@ -23,6 +23,7 @@ import { placeOfEntry } from "./Cells";
 import { Details } from "./Details";
 import { type Elsewhere, useElsewhere } from "./elsewhere";
 import { type Entry, FileList } from "./FileList";
+import { keeping } from "./keeping";
 import { type Listing, useListing } from "./listing";
 import { actionsOn, downloading } from "./menu";
 import { renaming } from "./moves";
@@ -58,6 +59,7 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
     const ofOne = [
       { label: t("Open"), onPress: () => navigate(urlOf(entry)) },
       downloading(place),
+      isFolder(place.key) && !entry.elsewhere && !search && permissions.mayManage && keeping(place, first),
       !isFolder(place.key) && { label: t("Versions"), onPress: () => navigate(viewUrl(place, "versions")) },
     ];
     const actions = [...(chosen.entries.length > 1 ? [] : ofOne), ...actionsOn(chosen, folder, permissions, space)];
@@ -95,6 +97,7 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
                   isSearch={search !== ""}
                   dragged={permissions.mayWrite ? withEntry : undefined}
                   otherSites={first?.other_sites ?? []}
+                  kept={first?.kept}
                   onSelect={setSelected}
                   onOpen={(entry) => navigate(urlOf(entry))}
                 />
@@ -207,7 +210,13 @@ function Tools({ folder, space, listing, elsewhere, selection, permissions, send
         <ActionButton key={action.label} className="" action={action} />
       ))}
       {chosen.length === 0 && folder.key === "" && mayManage && (
-        <ActionMenu name={placeName(folder)} actions={bucketActions(folder.bucket, space?.trash_days ?? 0)} />
+        <ActionMenu
+          name={placeName(folder)}
+          actions={[
+            keeping(folder, listing.query.data?.pages[0]),
+            ...bucketActions(folder.bucket, space?.trash_days ?? 0),
+          ]}
+        />
       )}
       <span className="quiet end" role="status">
         {[

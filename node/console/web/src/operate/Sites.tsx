@@ -12,6 +12,7 @@ import { Status } from "../ui/Icon";
 import { Card, Page } from "../ui/Page";
 import { Incomplete, Loaded, Notice } from "../ui/States";
 import { Facts, Table } from "../ui/Table";
+import { OneSpace } from "./OneSpace";
 import { t } from "./text";
 
 const CONFLICT_PAGES_MAX = 100;
@@ -296,6 +297,7 @@ export function Sites(): ReactNode {
           </Loaded>
         </Card>
       )}
+      <OneSpace />
       {sites.isSuccess && <Incomplete queries={[copies]} />}
       {Boolean(copies.data?.copies.length) && (
         <Card title={t("Buckets of other sites")}>

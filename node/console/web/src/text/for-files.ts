@@ -244,4 +244,20 @@ export const forFiles = {
     "Cela ramène {count, plural, one {# fichier} other {# fichiers}} ({size}).",
     "这将移回 {count, number} 个文件（{size}）。",
   ],
+  "Keep at all centres": ["Conserver dans tous les centres", "在所有中心保存"],
+  "Keep at both centres": ["Conserver dans les deux centres", "在两个中心保存"],
+  "Keep at one centre": ["Conserver dans un seul centre", "仅在一个中心保存"],
+  "Kept at all centres": ["Conservé dans tous les centres", "已在所有中心保存"],
+  "Not kept": ["Non conservé", "未保存"],
+  "Only at {site}": ["Seulement à {site}", "仅在 {site}"],
+  "The files stay listed everywhere. If their own centre is unreachable, they cannot be read, and if it is lost, they are lost too.":
+    [
+      "Les fichiers restent listés partout. Si leur centre est injoignable, ils sont illisibles, et s’il est perdu, ils le sont aussi.",
+      "文件仍会在各处列出。其所属中心无法连接时文件不可读，该中心丢失时文件也会丢失。",
+    ],
+  "Your quota at {site} is full": ["Votre quota à {site} est atteint", "您在 {site} 的配额已满"],
+  "{safe, number} of {count, number} files safe": [
+    "{safe, number} fichiers sur {count, number} en sécurité",
+    "{count, number} 个文件中已有 {safe, number} 个安全",
+  ],
 } satisfies Record<string, [french: string, chinese: string]>;

@@ -538,4 +538,40 @@ export const forOperators = {
     "{name} utilisera alors {percent, number} % du quota.",
     "届时 {name} 将使用配额的 {percent, number}%。",
   ],
+  "Buckets with a keeper": ["Buckets avec un site dépositaire", "有保管站点的存储桶"],
+  "Choose the keeper": ["Choisir le site dépositaire", "选择保管站点"],
+  "Disable one space": ["Désactiver l’espace unique", "停用统一空间"],
+  "Enable one space": ["Activer l’espace unique", "启用统一空间"],
+  "Enabled at both sites": ["Activé sur les deux sites", "两个站点均已启用"],
+  Keeper: ["Site dépositaire", "保管站点"],
+  "Marked folders": ["Dossiers marqués", "已标记的文件夹"],
+  "No further buckets are sent. Those that were sent stay as they are.": [
+    "Aucun autre bucket n’est envoyé. Ceux qui l’ont été restent tels quels.",
+    "不再发送新的存储桶。已发送的保持不变。",
+  ],
+  "Not enabled": ["Non activé", "未启用"],
+  "Not here": ["Absent ici", "不在本站"],
+  "One space": ["Espace unique", "统一空间"],
+  "Purge lost files": ["Purger les fichiers perdus", "清除丢失的文件"],
+  "Restrict to this site": ["Limiter à ce site", "限制在本站点"],
+  "Stored here": ["Stocké ici", "存于本站"],
+  "That site fetches all data of the bucket. No site removes any.": [
+    "Ce site récupère toutes les données du bucket. Aucun site n’en supprime.",
+    "该站点将获取存储桶的全部数据。任何站点都不会删除数据。",
+  ],
+  "The other site gets the names and the files of up to 8 KiB in all buckets of users and groups, and can read the other files. First restrict the buckets that must not leave this site.":
+    [
+      "L’autre site reçoit les noms et les fichiers jusqu’à 8 Kio de tous les buckets des utilisateurs et des groupes, et peut lire les autres fichiers. Limitez d’abord les buckets qui ne doivent pas quitter ce site.",
+      "另一站点将获得所有用户和群组存储桶中的名称及不超过 8 KiB 的文件，并可读取其他文件。请先限制不得离开本站点的存储桶。",
+    ],
+  "The other site has enabled it": ["L’autre site l’a activé", "另一站点已启用"],
+  "The replication ends, and the owner cannot begin another.": [
+    "La réplication prend fin, et le propriétaire ne peut pas en lancer une autre.",
+    "复制将结束，所有者无法再次开启。",
+  ],
+  "This removes {count, plural, one {# version} other {# versions}} whose data no linked site has.": [
+    "Ceci supprime {count, plural, one {# version} other {# versions}} dont aucun site lié n’a les données.",
+    "将删除 {count, number} 个版本，所有已连接的站点都没有其数据。",
+  ],
+  "Waiting for the other site": ["En attente de l’autre site", "等待另一站点"],
 } satisfies Record<string, [french: string, chinese: string]>;
