@@ -8,7 +8,7 @@ from botocore.exceptions import ClientError
 
 from harness.browser import Browser
 from harness.clients import boto3_client
-from harness.manual import Terminal
+from harness.manual import Terminal, signed_in
 from harness.researcher import PASSWORD, Researcher
 from harness.waiting import wait_for
 
@@ -21,17 +21,6 @@ EXAMPLE_LINK = "https://console.example.org/link/SECRET/"
 @pytest.fixture
 def alice(invite):
     return invite("alice")
-
-
-def signed_in(terminal, person):
-    """Gives the terminal the login of this person, and an aws-cli that can reach only the demo."""
-    (person.home / "aws").write_text(person.run("client-config", "aws", "--name", "default"))
-    terminal.values["user-alice"] = person.bucket
-    terminal.environment |= person.environment | {
-        "AWS_CONFIG_FILE": str(person.home / "aws"),
-        "AWS_ENDPOINT_URL": person.demo.endpoints[0],
-    }
-    return terminal
 
 
 def a_minute_ago():

@@ -93,6 +93,8 @@ class Bucket:
         self.creation = creation
         # Where a failback returns it.
         self.usual_home = home
+        # The site that stores all its data, if the others keep only marked folders.
+        self.keeper = None
         self.owner, self.trash_days = Setting(owner), Setting(trash_days)
         self.versioning = Setting(None)
         # The user and the folder of the policy's Deny.

@@ -144,7 +144,13 @@ def _note_copies(world, site, bucket):
         for it in bucket.holdings.values()
         if it.size in listed and it.stored_at and site not in it.stored_at
     ]
-    has_all_data = new and not any(state["missing"] for state in _states(site, bucket).values())
+    has_all_data, claimed = False, set()
+    if new and bucket.keeper:
+        # The other checks hold the site to this claim.
+        files = site.client.admin("LocateFiles", bucket=bucket.name)["files"]
+        claimed = {it["bytes"] for it in files if site.name in it["stored_at"]}
+    elif new:
+        has_all_data = not any(state["missing"] for state in _states(site, bucket).values())
     for holding in new:
-        if has_all_data or holding.size <= INLINE_MAX:
+        if has_all_data or holding.size in claimed or holding.size <= INLINE_MAX:
             holding.stored_at[site] = world.step

@@ -12,6 +12,7 @@ from pathlib import Path
 from . import exercised
 from .demo import REPOSITORY, Demo, binary
 from .programs import environment_for
+from .researcher import Researcher
 from .waiting import WAIT_MAX_S, wait_for
 
 # The commands that no test runs as they are shown, by their beginning, and what is tested instead.
@@ -162,3 +163,14 @@ class Terminal:
         # No request may go to an address from an example.
         assert not re.search(r"\b10\.\d+\.\d+\.\d+|//[\w.]*example\.org|…", command), command
         return command
+
+
+def signed_in(terminal: Terminal, person: Researcher) -> Terminal:
+    """Gives the terminal the login of this person, and an aws-cli that can reach only the demo."""
+    (person.home / "aws").write_text(person.run("client-config", "aws", "--name", "default"))
+    terminal.values["user-alice"] = person.bucket
+    terminal.environment |= person.environment | {
+        "AWS_CONFIG_FILE": str(person.home / "aws"),
+        "AWS_ENDPOINT_URL": person.demo.endpoints[0],
+    }
+    return terminal

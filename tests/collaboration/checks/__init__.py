@@ -22,6 +22,7 @@ def check(world, buckets, is_thorough):
         checks += [verdicts.check_completed, access.check_other_routes]
     if is_thorough and world.is_calm:
         checks += [agreement.check_files, agreement.check_settings, access.check_clients_find_their_way]
+        checks += [data.check_kept_everywhere]
 
     def violations():
         for site in world.running():

@@ -42,7 +42,8 @@ def check_readable(world, site, bucket):
     ]
     for version in sample(bucket.look(site)):
         holding = bucket.holdings.get(version.size)
-        if not holding or site not in holding.stored_at:
+        is_far = holding and world.is_calm and bucket.keeper in holding.stored_at
+        if not holding or (site not in holding.stored_at and not is_far):
             continue
         readers = (it.keys for it in owners if must(site).reads(it, bucket, version.key, version.size))
         response = site.client.s3(next(readers, KEYS), "GET", f"{bucket}/{version.key}", versionId=version.id)
@@ -53,6 +54,16 @@ def check_readable(world, site, bucket):
             facts = site.facts | bucket.facts_of(version.size)
             yield Violation("unreadable", holding, f"{bucket}/{holding} gives {outcome} at {site}", facts)
             yield from check_admits_unreadable(site, bucket, version, facts)
+
+
+def check_kept_everywhere(world, site, bucket):
+    """Without a fault, the keeper has every file, and all sites have the marked ones."""
+    if not bucket.keeper or not bucket.sites[1:]:
+        return
+    for file in site.client.admin("LocateFiles", bucket=bucket.name)["files"]:
+        is_late = set(file["pending"]) - set(file["quota_full_at"])
+        if is_late or bucket.keeper.name not in file["stored_at"] + file["damaged_at"]:
+            yield Violation("disagree", (bucket, "kept"), f"{site} says of {bucket}: {file}", bucket.facts)
 
 
 def sample(versions):

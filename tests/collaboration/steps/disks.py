@@ -72,11 +72,16 @@ def ruin_replica(world, site, bucket, path):
     # The reports show the damage only after a moment. No new shard comes if the ruined ones were garbage.
     eventually(lambda: _shard_files(site, holding.size) - intact)
 
+    def is_whole_for(one):
+        if not bucket.keeper:
+            return one.ctl("where", f"{bucket}/{path}")["is_safe"]
+        # A file that is not marked counts only at its keeper.
+        (file,) = one.client.admin("LocateFiles", bucket=bucket.name, path=path)["files"]
+        return bucket.keeper.name in file["stored_at"] and not file["pending"] + file["damaged_at"]
+
     def is_repaired():
         listed = {(it["bucket"], it["key"]) for it in site.ctl("unreadable")["objects"]}
-        return (bucket.name, path) not in listed and all(
-            one.ctl("where", f"{bucket}/{path}")["is_safe"] for one in (site, holding.origin)
-        )
+        return (bucket.name, path) not in listed and all(map(is_whole_for, (site, holding.origin)))
 
     world.expect(eventually(is_repaired), site, f"{bucket}/{path} is not fetched from another site")
     _await_repair(world, site)

@@ -5,6 +5,7 @@ from datetime import datetime
 from ..centre import SHARD_TRANSPORT, eventually
 from ..client import Refused, require
 from ..world import Violation
+from .keeping import purge_lost_files
 from .registry import find, step
 
 JOBS = {"feed": "sites", "data": "site-bytes"}
@@ -232,10 +233,12 @@ def declare_lost(world, site, other):
             _change_home(bucket, site if site in bucket.sites else bucket.sites[0])
         if bucket.usual_home is other:
             bucket.usual_home = bucket.home
-        if bucket.home is site and bucket.sites[1:]:
+        if bucket.home is site and bucket.sites[1:] and not bucket.keeper:
             is_done = eventually(lambda bucket=bucket: _replicate(bucket, bucket.sites))
             world.expect(is_done, site, f"{bucket} cannot be replicated again")
         _check_loss_report(world, site, other, bucket, told)
+        if bucket.keeper is other and bucket.sites:
+            purge_lost_files(world, site, other, bucket)
         if not bucket.sites:
             world.buckets.remove(bucket)
 

@@ -1,0 +1,144 @@
+"""One space with real processes: the commands of its two pages, and what crosses a WAN link.
+
+`MUCURA_FULL_SIZE=1 tests/run cluster -- -k one_space -s` uses larger sizes, and prints the figures.
+"""
+
+import os
+import time
+
+import pytest
+from botocore.exceptions import ClientError
+
+from cluster.test_sites import arrives, client, far_apart, link, user_of
+from conftest import FULL
+from harness.manual import Terminal, signed_in
+from harness.pages import Pages
+from harness.processes import rss_bytes
+from harness.provoked import LINK_ENDED, TAKEN_OVER
+from harness.researcher import Researcher
+from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
+
+MB = 1_000_000
+UNMARKED_FILES = 30 if FULL else 1
+NAMES = 50_000 if FULL else 1500
+
+
+def enable(lyon, beijing):
+    for site, other in ((lyon, "beijing"), (beijing, "lyon")):
+        site.ctl().run("site", "one-space", other, "--yes")
+    for site in (lyon, beijing):
+        wait_for(lambda site=site: state(site)["links"][0]["enabled_there"], 60, "both sites have agreed")
+
+
+def state(site):
+    return site.ctl().json("site", "one-space")
+
+
+def stored(site, bucket):
+    return next((it for it in state(site)["buckets"] if it["bucket"] == bucket), {})
+
+
+def mark(s3, bucket, prefix):
+    destination = {"Bucket": "arn:aws:s3:::beijing"}
+    rule = {"Status": "Enabled", "Filter": {"Prefix": prefix}, "Destination": destination}
+    s3.put_bucket_replication(Bucket=bucket, ReplicationConfiguration={"Role": "any", "Rules": [rule]})
+
+
+def declare_lyon_lost(beijing):
+    """Returns the report. The command is refused while Lyon still counts as connected."""
+    beijing.log.announce(TAKEN_OVER)
+    beijing.log.announce(LINK_ENDED)
+    return wait_for(
+        lambda: beijing.ctl().attempt("site", "lost", "lyon", "--yes").stdout, 120, "lyon is lost"
+    )
+
+
+def test_the_commands_of_both_pages(new_demo, folder):
+    lyon, beijing = (new_demo(nodes=1, options=["--name", name]) for name in ("lyon", "beijing"))
+    link(lyon, beijing)
+    pages, alice = Pages("one-space"), Researcher.invited(lyon, folder, "alice")
+    s3, bucket, names = alice.s3(), alice.bucket, {"user-alice": alice.bucket}
+    for key in ("thesis/text", "jobs/output"):
+        s3.put_object(Bucket=bucket, Key=key, Body=os.urandom(MB))
+    leaving = Researcher.invited(lyon, folder, "bob")
+    assert "one space" in alice.attempt("keep", f"{bucket}/thesis/").stderr
+    pages.run(lyon, "bucket restrict patients", patients=leaving.bucket)
+    assert lyon.ctl().attempt("site", "one-space", "beijing", typed="no\n").returncode != 0
+    assert not pages.run(lyon, "site one-space beijing", "--yes")["enabled_there"]
+    enable(lyon, beijing)
+    wait_for(lambda: stored(beijing, bucket).get("absent_bytes") == 2 * MB, 60, "the names arrive")
+
+    printed = signed_in(Terminal("docs/users/one-space.md", alice.home), alice).run_all()
+    assert "1 of 1 marked file safe at all sites" in printed
+    assert [it["bucket"] for it in pages.run(beijing, "site one-space")["buckets"]] == [bucket]
+    assert "977 KiB is stored here, and 977 KiB is read from them" in beijing.ctl().run("site", "one-space")
+    assert lyon.ctl().attempt("where", bucket, "--check").returncode == 3
+
+    lyon.ctl().run("bucket", "restrict", leaving.bucket, "--lift")
+    leaving.s3().put_object(Bucket=leaving.bucket, Key="all", Body=os.urandom(MB))
+    wait_for(lambda: stored(beijing, leaving.bucket).get("absent_bytes") == MB, 60, "the name arrives")
+    pages.run(lyon, "bucket keeper user-alice --to beijing", **{"user-alice": leaving.bucket})
+    wait_for(lambda: stored(beijing, leaving.bucket)["stored_bytes"] == MB, 60, "the new keeper has the data")
+
+    lyon.kill_all()
+    lost = declare_lyon_lost(beijing)
+    assert bucket in lost and "bucket purge" in lost
+    assert beijing.ctl().attempt("bucket", "purge", bucket, typed="no\n").returncode != 0
+    assert pages.run(beijing, "bucket purge user-alice", "--yes", **names)["bytes"] == MB
+    assert beijing.ctl().json("site", "losses")["incomplete"] == []
+    pages.check()
+
+
+def test_only_the_marked_folder_crosses_the_link(folder):
+    with far_apart(folder) as (lyon, beijing, wan):
+        enable(lyon, beijing)
+        keys, thesis = user_of(lyon), [f"thesis/{number}" for number in range(10)]
+        here, there, body = client(lyon, keys), client(beijing, keys), os.urandom(MB)
+        here.create_bucket(Bucket="space")
+        before, output = wan.count("carried_bytes"), os.urandom(100 * MB)
+        for number in range(UNMARKED_FILES):
+            here.put_object(Bucket="space", Key=f"jobs/{number}", Body=output)
+        for key in thesis:
+            here.put_object(Bucket="space", Key=key, Body=body)
+
+        begun = time.monotonic()
+        mark(here, "space", "thesis/")
+        arrives(
+            "the thesis is safe",
+            lambda: all(
+                here.head_object(Bucket="space", Key=key)["ReplicationStatus"] == "COMPLETED"
+                for key in thesis
+            ),
+        )
+
+        carried = wan.count("carried_bytes") - before
+        print(f"safe after {time.monotonic() - begun:.1f} s, and {carried / MB:.1f} MB have crossed the link")
+        assert 10 * MB < carried < 15 * MB
+        with wan.cut():
+            assert there.get_object(Bucket="space", Key=thesis[0])["Body"].read() == body
+            assert there.list_objects_v2(Bucket="space")["KeyCount"] == len(thesis) + UNMARKED_FILES
+            with pytest.raises(ClientError, match="ServiceUnavailable"):
+                there.get_object(Bucket="space", Key="jobs/0")
+
+
+def test_many_names_arrive_without_their_data(folder):
+    with far_apart(folder) as (lyon, beijing, wan):
+        enable(lyon, beijing)
+        bench = ["bench", "put", "--size=9KiB", f"--count={NAMES}", "--concurrency=64", "--keep"]
+        lyon.ctl().run(*bench, timeout_s=3600)
+        here = client(lyon, lyon.keys)
+        (bucket,) = (it["Name"] for it in here.list_buckets()["Buckets"])
+        begun, before, memory = time.monotonic(), wan.count("carried_bytes"), [rss_bytes(beijing.pid(0))]
+
+        def has_all():
+            memory.append(rss_bytes(beijing.pid(0)))
+            return stored(beijing, bucket).get("absent_versions") == NAMES
+
+        mark(here, bucket, "nothing/")
+        wait_for(has_all, 3600 if FULL else 120, "all names arrive", 0.5)
+
+        rate, each = NAMES / (time.monotonic() - begun), (wan.count("carried_bytes") - before) / NAMES
+        print(f"{rate:.0f} names/s, {each:.0f} bytes each, {memory[0] >> 20} to {max(memory) >> 20} MiB")
+        assert each < 1000 and stored(beijing, bucket)["stored_bytes"] == 0
