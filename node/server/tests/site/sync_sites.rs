@@ -141,7 +141,8 @@ async fn a_conflict_adds_a_file_only_if_a_desktop_has_written_or_renamed_one_of_
         let names = here.names("/run").await;
         Vec::from_iter(names.iter().filter_map(|name| Some(name.split_once(" (from lyon")?.0.to_owned())))
     };
-    wait_for("the last loser has a name", async || copies().await.contains(&"saved".to_owned())).await;
+    // The job renames the newest loser first, so the first copy does not show that the others have been handled.
+    wait_for("both losers have a name", async || copies().await.len() >= 2).await;
     assert_eq!(copies().await, ["moved", "saved"]);
 }
 
