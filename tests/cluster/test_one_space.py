@@ -1,6 +1,7 @@
 """One space with real processes: the commands of its two pages, and what crosses a WAN link.
 
 `MUCURA_FULL_SIZE=1 tests/run cluster -- -k one_space -s` uses larger sizes, and prints the figures.
+`MUCURA_NAMES` sets the number of names that are sent.
 """
 
 import os
@@ -22,7 +23,7 @@ pytestmark = pytest.mark.full
 
 MB = 1_000_000
 UNMARKED_FILES = 30 if FULL else 1
-NAMES = 50_000 if FULL else 1500
+NAMES = int(os.environ.get("MUCURA_NAMES", 50_000 if FULL else 1500))
 
 
 def enable(lyon, beijing):
@@ -75,6 +76,8 @@ def test_the_commands_of_both_pages(new_demo, folder):
     assert [it["bucket"] for it in pages.run(beijing, "site one-space")["buckets"]] == [bucket]
     assert "977 KiB is stored here, and 977 KiB is read from them" in beijing.ctl().run("site", "one-space")
     assert lyon.ctl().attempt("where", bucket, "--check").returncode == 3
+    pages.run(beijing, "config set replication.cache_bytes 30TB")
+    assert "The cache holds 0 B of 27.3 TiB." in beijing.ctl().run("site", "one-space")
 
     lyon.ctl().run("bucket", "restrict", leaving.bucket, "--lift")
     leaving.s3().put_object(Bucket=leaving.bucket, Key="all", Body=os.urandom(MB))
@@ -121,6 +124,30 @@ def test_only_the_marked_folder_crosses_the_link(folder):
             assert there.list_objects_v2(Bucket="space")["KeyCount"] == len(thesis) + UNMARKED_FILES
             with pytest.raises(ClientError, match="ServiceUnavailable"):
                 there.get_object(Bucket="space", Key="jobs/0")
+
+
+def test_repeated_reads_of_a_far_file_cross_the_link_once(folder):
+    with far_apart(folder) as (lyon, beijing, wan):
+        enable(lyon, beijing)
+        keys, body = user_of(lyon), os.urandom(20 * MB)
+        here, there = client(lyon, keys), client(beijing, keys)
+        here.create_bucket(Bucket="space")
+        here.put_object(Bucket="space", Key="input", Body=body)
+        wait_for(lambda: stored(beijing, "space").get("absent_versions"), 60, "the name arrives")
+        before = wan.count("carried_bytes")
+
+        for _ in range(100):
+            assert there.get_object(Bucket="space", Key="input")["Body"].read() == body
+
+        carried = wan.count("carried_bytes") - before
+        print(f"100 reads have moved {carried / len(body):.2f} times the file's size")
+        assert len(body) < carried < 3 * len(body)
+        wait_for(lambda: state(beijing)["cache"]["hits"] >= 98, 60, "the reads are counted")
+        assert "Its hit rate is 9" in beijing.ctl().run("site", "one-space")
+        with wan.cut():
+            assert (
+                there.get_object(Bucket="space", Key="input", Range="bytes=7-9")["Body"].read() == body[7:10]
+            )
 
 
 def test_many_names_arrive_without_their_data(folder):

@@ -54,6 +54,8 @@ class Centre:
                 machine.environment[SHARD_TRANSPORT] = "tcp"
             self._clients[machine] = Client(machine.addresses["s3"], console, machine.addresses["admin"])
         self.paused_jobs = set()
+        # Whether its cache has ever been so small that it drops copies.
+        self.drops_copies = False
         # The drive that has failed or rotted. A second one would exceed what the erasure code tolerates.
         self.damaged_drive = None
         self.backup = self.rotten_copies = None

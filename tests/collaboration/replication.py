@@ -3,6 +3,7 @@
 import time
 from contextlib import suppress
 
+from harness.fleet import KEYS
 from harness.site import Keys
 
 from .centre import eventually
@@ -36,6 +37,20 @@ def catch_up(world, buckets, is_thorough):
         for site in world.running(bucket):
             with suppress(Refused):
                 _note_copies(world, site, bucket)
+        with suppress(Refused):
+            forget_spare_copies(world, bucket)
+
+
+def forget_spare_copies(world, bucket):
+    """A site with a small cache need not have an unmarked file once the keeper has it."""
+    for site in (it for it in world.running(bucket) if it.drops_copies and bucket.keeper not in (None, it)):
+        keys = {size: key for key, size in bucket.files(site).items()}
+        for holding in bucket.holdings.values():
+            if {site, bucket.keeper} <= holding.stored_at.keys() and holding.size > INLINE_MAX:
+                key = keys.get(holding.size)
+                headers = site.client.s3(KEYS, "HEAD", f"{bucket}/{key}").headers if key else {}
+                if "x-amz-replication-status" not in headers:
+                    del holding.stored_at[site]
 
 
 def resolve_conflicts(world):

@@ -69,6 +69,15 @@ LEFT_TO_THE_MODEL = [
     "ShareSkipsSourceCheck",
     "ShareTakesRenameForUpload",
     "ShareIgnoresBirth",
+    # The model in node/metadata/tests/model/drops.rs catches these. The sites of drills drop no copies.
+    "AnySiteConfirms",
+    "KeeperEpochIgnored",
+    "ConfirmedByBody",
+    "ConfirmedWithoutDots",
+    "ConfirmedByRecord",
+    "FarVersionRenamed",
+    "LostKeepersFilesRemoved",
+    "RemovalNotWatched",
 ]
 
 

@@ -47,7 +47,7 @@ suite_sim() {
     if (($#)); then
         simulate "$@"
     else
-        simulate && simulate --sites && simulate --moves && simulate --recovery
+        simulate && simulate --sites && simulate --moves && simulate --recovery && simulate --cache
     fi
 }
 
@@ -119,7 +119,7 @@ fetch_advisories() {
 suite_seeds() {
     MUCURA_ALL_CASES=1 run_rust_tests --only node/metadata/tests/model/main.rs &&
         simulate --coverage && simulate --sites --seeds 1..61 && simulate --moves --coverage &&
-        simulate --recovery --coverage && simulate --scale check
+        simulate --recovery --coverage && simulate --cache --coverage && simulate --scale check
 }
 
 suite_bugs() {

@@ -6,7 +6,8 @@ use std::ops::ControlFlow;
 use clap::{Args, Subcommand};
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::one_space::{
-    GetOneSpace, MoveKeeper, OneSpace, OneSpaceLink, PurgeLostFiles, PurgedFiles, RestrictBucket, SetOneSpace,
+    GetOneSpace, MoveKeeper, OneSpace, OneSpaceLink, PurgeLostFiles, PurgedFiles, RestrictBucket,
+    SetOneSpace, SiteCache,
 };
 
 use crate::commands::nodes::confirm;
@@ -55,26 +56,47 @@ fn link(OneSpaceLink { site, enabled_here, enabled_there }: &OneSpaceLink) -> St
     }
 }
 
-fn state(OneSpace { links, buckets }: &OneSpace) -> String {
+fn state(OneSpace { links, buckets, cache }: &OneSpace) -> String {
     let mut text: String = links.iter().map(link).collect();
     if buckets.is_empty() {
         return text + "No bucket has a keeper.\n";
     }
-    let mut table = Table::new(&["BUCKET", "OWNER", "KEEPER", "MARKED FOLDERS", "STORED HERE", "NOT HERE"]);
+    let mut table =
+        Table::new(&["BUCKET", "OWNER", "KEEPER", "MARKED FOLDERS", "STORED HERE", "CACHED", "NOT HERE"]);
     for it in buckets {
         let (marks, stored, absent) =
             (it.marked_folders.to_string(), bytes(it.stored_bytes), bytes(it.absent_bytes));
-        table.row([it.bucket.clone(), or_dash(it.owner.clone()), it.keeper.clone(), marks, stored, absent]);
+        table.row([
+            it.bucket.clone(),
+            or_dash(it.owner.clone()),
+            it.keeper.clone(),
+            marks,
+            stored,
+            bytes(it.cached_bytes),
+            absent,
+        ]);
     }
     let others = || buckets.iter().filter(|it| !it.is_keeper);
     let (stored, absent) =
         (others().map(|it| it.stored_bytes).sum(), others().map(|it| it.absent_bytes).sum());
     text += &format!("\n{table}\n");
-    text + &format!(
+    text += &format!(
         "Of the buckets of other keepers, {} is stored here, and {} is read from them.\n",
         bytes(stored),
         bytes(absent)
-    )
+    );
+    text + &cache.as_ref().map(describe_cache).unwrap_or_default()
+}
+
+fn describe_cache(SiteCache { limit_bytes, used_bytes, hits, misses }: &SiteCache) -> String {
+    let (size, reads) =
+        (format!("The cache holds {} of {}.", bytes(*used_bytes), bytes(*limit_bytes)), hits + misses);
+    match (hits * 100).checked_div(reads) {
+        Some(rate) => {
+            format!("{size} Its hit rate is {rate} % of {} today and yesterday.\n", counted(reads, "read"))
+        }
+        None => size + "\n",
+    }
 }
 
 #[derive(Debug, Subcommand)]
@@ -87,7 +109,7 @@ pub(crate) enum KeeperCommand {
         #[arg(long)]
         lift: bool,
     },
-    /// Chooses the site that stores all data of a bucket. It fetches what it lacks, and no site removes anything.
+    /// Chooses the site that stores all data of a bucket. It fetches what it lacks, and the former keeper then drops what is not marked.
     Keeper {
         /// Name of the bucket.
         bucket: String,

@@ -308,6 +308,12 @@ impl Overlay<'_> {
 }
 
 impl Overlay<'_> {
+    fn note_if_unreplicated(&self, bucket: &BucketRecord) {
+        if bucket.replication.is_none() {
+            self.unreplicated.set(Some(bucket.id));
+        }
+    }
+
     /// Writes a version that was made or changed. `ended` are the dots that the change takes from it.
     pub(crate) fn put_version(
         &self,
@@ -337,6 +343,7 @@ impl Overlay<'_> {
         object: ObjectKey<'_>,
         (order, record): (Order, &VersionRecord),
     ) {
+        self.note_if_unreplicated(object.bucket);
         self.put(keys::version(table, object.bucket.id, object.key, order).0, record);
     }
 
@@ -384,6 +391,7 @@ impl Overlay<'_> {
         (order, record): (Order, &VersionRecord),
         ended: Vec<Dot>,
     ) {
+        self.note_if_unreplicated(object.bucket);
         self.delete(keys::version(table, object.bucket.id, object.key, order).0);
         rename::unindex_version(object, (order, record), self);
         let mut changes = self.changes.borrow_mut();

@@ -5,6 +5,7 @@
 
 mod accounts;
 mod buckets;
+mod cache;
 mod copies;
 mod declaration;
 mod events;
@@ -40,6 +41,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 pub use accounts::*;
 pub use buckets::*;
+pub use cache::*;
 pub use copies::*;
 pub(crate) use declaration::Execution;
 pub use declaration::{Returning, TypedCommand};
@@ -97,6 +99,7 @@ domains! {
         Replica(ReplicaCommand),
         Operation(OperationCommand),
         Keeping(KeepingCommand),
+        Cache(CacheCommand),
     }
 }
 

@@ -110,6 +110,7 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
     let (own, clock) = (rows.nested(), stamps.clock());
     let decided = decide(envelope, stamps, &own).and_then(|reply| {
         shares::after_command(&envelope.command, clock.sequence, stamps, [rows, &own])?;
+        crate::cache::account_for(stamps, rows, &own)?;
         usage::account_for(envelope, stamps.site(), rows, &own)?;
         update_folders(&envelope.command, stamps, rows, &own)?;
         placement::queue_changed_versions(stamps, rows, &own)?;

@@ -1,10 +1,9 @@
 //! Buckets whose names are at all their sites, and whose data is kept by folder.
 //!
-//! The keeper stores all data of such a bucket. Another site stores what it has written itself, and what is marked. Any other
-//! version is far there: it has `Body::Elsewhere` and no `MissingBody`. A bucket without a [`Keeping`] is stored whole.
+//! The keeper stores all data of such a bucket. Another site fetches what is marked, and may have [spare copies](crate::cache)
+//! of the rest. Any other version is far there: it has `Body::Elsewhere` and no `MissingBody`. A bucket without a [`Keeping`] is stored whole.
 //!
 //! Invariants:
-//! - No change of marks or of the keeper removes data.
 //! - Only a site that has the data of a version gives it a new dot.
 //! - A version is not removed for lack of data while a lost site may have that data, unless an operator purges it.
 //!
@@ -31,7 +30,7 @@ pub(crate) use reports::{Confirmed, confirmed, forget_peer, note_reports, own_re
 pub use reports::{
     KeptReport, KeptReports, is_complete_at_keeper, new_reports, outdated_reports, quota_is_full_at,
 };
-pub(crate) use scan::{Scan, scan_next};
+pub(crate) use scan::{Scan, scan_key, scan_next};
 pub use scan::{is_scanning, scanned_buckets};
 
 use mucura_types::{BucketId, Order, SiteId};

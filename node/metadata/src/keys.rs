@@ -164,6 +164,11 @@ pub(crate) const KEEPING: u8 = 0xb9;
 pub(crate) const KEEPING_SCAN: u8 = 0xba;
 pub(crate) const KEPT_AT_PEER: u8 = 0xbb;
 pub(crate) const ABSENT_SUMS: u8 = 0xbc;
+pub(crate) const SPARE_COPY: u8 = 0xbd;
+pub(crate) const SPARE_BY_TIME: u8 = 0xbe;
+pub(crate) const CACHE_SUMS: u8 = 0xbf;
+pub(crate) const CACHE_FILL: u8 = 0xc0;
+pub(crate) const WATCHED_REMOVAL: u8 = 0xc1;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

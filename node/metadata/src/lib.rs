@@ -15,6 +15,7 @@
 
 pub mod accounts;
 mod batch;
+pub mod cache;
 mod changes;
 mod codec;
 #[cfg(test)]

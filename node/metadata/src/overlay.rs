@@ -1,10 +1,11 @@
 //! A view of rows, with writes laid over it that are not applied yet.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
 
 use bytes::Bytes;
+use mucura_types::BucketId;
 
 use crate::changes::Changes;
 use crate::codec::{Record, encode};
@@ -19,11 +20,19 @@ pub(crate) struct Overlay<'a> {
     writes: RefCell<WriteSet>,
     /// What the command that writes here has changed.
     pub(crate) changes: RefCell<Changes>,
+    /// A bucket that has never been replicated, and whose versions were written. This saves each upload a read.
+    pub(crate) unreplicated: Cell<Option<BucketId>>,
 }
 
 impl<'a> Overlay<'a> {
     pub(crate) fn new(base: &'a dyn View, format_version: u32) -> Self {
-        Self { base, format_version, writes: RefCell::new(BTreeMap::new()), changes: RefCell::default() }
+        Self {
+            base,
+            format_version,
+            writes: RefCell::new(BTreeMap::new()),
+            changes: RefCell::default(),
+            unreplicated: Cell::default(),
+        }
     }
 
     /// An empty overlay on top of this one.

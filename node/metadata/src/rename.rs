@@ -16,9 +16,9 @@ pub(crate) mod previous;
 mod tokens;
 mod undo;
 
-pub use bodies::renamed_without_data;
+pub use bodies::{BodyOwner, renamed_without_data};
 pub(crate) use bodies::{
-    BodyOwner, claim_body, index_trashed, index_version, unindex_trashed, unindex_version, versions_with_body,
+    claim_body, index_trashed, index_version, unindex_trashed, unindex_version, versions_with_body,
 };
 pub use file::Obstacle;
 pub(crate) use file::{renamable_bucket, rename_file, rewrapped, vacate};

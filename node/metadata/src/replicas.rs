@@ -14,10 +14,11 @@ use std::collections::BTreeSet;
 use mucura_types::{BucketId, Order, SiteId};
 
 pub use self::damage::{DamagedBody, damaged_bodies, is_damaged};
-pub(crate) use self::damage::{damage_prefix, note_damage};
+pub(crate) use self::damage::{damage_prefix, exists as has_damage, note_damage};
 pub use self::gaps::{GapChanges, GapPage, Gaps, buckets_ahead, gap_changes, gaps_for};
 pub(crate) use self::gaps::{check_gaps, forget_peer, is_wanted, note_gaps, own_gaps};
 pub(crate) use self::summary::{update_all as update_summaries, update_summary};
+use crate::cache;
 use crate::keeping::{self, Keeping};
 use crate::merge::Dot;
 use crate::query::{self, Found};
@@ -132,19 +133,23 @@ impl Replicas {
             ReplicaState::Stored
         };
         let state = |peer: &Peer| {
-            let is_confirmed = self
-                .keeping
-                .as_ref()
-                .map(|_| peer.confirmed.as_ref().is_some_and(|it| it.wants(peer.site, key, order)));
-            (peer.site, peer.state(self.own, order, version, is_confirmed))
+            let evidence =
+                self.keeping.as_ref().map_or(Evidence::Acknowledgement, |it| peer.evidence(it, key));
+            (peer.site, peer.state(self.own, order, version, evidence))
         };
         let mut states = Vec::from_iter([(self.own, here)].into_iter().chain(self.peers.iter().map(state)));
         let Some(keeping) = self.keeping.as_ref().filter(|it| !it.is_marked(key)) else { return Ok(states) };
         // A small file is part of its record, and an upload counts at its writer until the keeper has it.
-        let stays = matches!(version.body, Body::Inline(_))
-            || !states.contains(&(keeping.keeper, ReplicaState::Stored));
-        for (_, state) in states.iter_mut().filter(|(site, _)| *site != keeping.keeper) {
-            if !stays || *state != ReplicaState::Stored {
+        let is_inline = matches!(version.body, Body::Inline(_));
+        let at_keeper = states.iter().find(|(site, _)| *site == keeping.keeper).map(|(_, state)| *state);
+        for (site, state) in states.iter_mut().filter(|(site, _)| *site != keeping.keeper) {
+            let counts = match at_keeper {
+                _ if is_inline => true,
+                Some(ReplicaState::Stored) => false,
+                _ if *site == self.own => !cache::is_cached(view, &version.body)?,
+                state => state == Some(ReplicaState::Pending),
+            };
+            if !counts || *state != ReplicaState::Stored {
                 *state = ReplicaState::NotKept;
             }
         }
@@ -152,15 +157,31 @@ impl Replicas {
     }
 }
 
+/// What can show that a peer has the data of a version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Evidence {
+    /// The bucket has no keeper.
+    Acknowledgement,
+    /// The peer has had to keep the key since its last report.
+    Report,
+    /// It has what it has written itself.
+    Authorship,
+    /// It may have dropped the data, and not yet fetched it again.
+    Nothing,
+}
+
 impl Peer {
-    /// If the bucket has a keeper, `is_confirmed` tells whether the gaps are about this version.
-    fn state(
-        &self,
-        own: SiteId,
-        order: Order,
-        version: &VersionRecord,
-        is_confirmed: Option<bool>,
-    ) -> ReplicaState {
+    fn evidence(&self, keeping: &Keeping, key: &[u8]) -> Evidence {
+        if self.confirmed.as_ref().is_some_and(|earlier| keeping.has_kept_since(earlier, self.site, key)) {
+            Evidence::Report
+        } else if !keeping.is_kept_at(self.site, key) || (keeping.keeper, keeping.epoch) == (self.site, 0) {
+            Evidence::Authorship
+        } else {
+            Evidence::Nothing
+        }
+    }
+
+    fn state(&self, own: SiteId, order: Order, version: &VersionRecord, evidence: Evidence) -> ReplicaState {
         let (dot, Self { acknowledged, gaps, .. }) = (Dot::of(order), self);
         let is_inline = matches!(version.body, Body::Inline(_));
         if !is_inline && (gaps.damaged.contains(&dot) || gaps.damaged.contains(&version.body_of(order))) {
@@ -173,10 +194,14 @@ impl Peer {
             .iter()
             .flat_map(|it| it.dots.iter().map(|(dot, _)| dot).chain([it.tags, it.acl].map(Dot::of)));
         let has_record = has_change(dot) && later_changes.filter(|dot| dot.site == own).all(has_change);
-        let is_listed_as_stored =
-            is_confirmed != Some(false) && gaps.context.covers(dot) && !gaps.missing.contains(&dot);
+        let is_listed_as_stored = matches!(evidence, Evidence::Acknowledgement | Evidence::Report)
+            && gaps.context.covers(dot)
+            && !gaps.missing.contains(&dot);
         let has_data = match dot.site {
-            site if is_confirmed.is_some() => site == self.site && !gaps.missing.contains(&dot),
+            _ if evidence == Evidence::Nothing => false,
+            site if evidence != Evidence::Acknowledgement => {
+                site == self.site && !gaps.missing.contains(&dot)
+            }
             // The acknowledgement may be more recent than the gaps.
             site if site == own => acknowledged.whole >= dot.sequence,
             _ if gaps.missing.contains(&dot) => false,

@@ -9,6 +9,7 @@ mod key_state;
 mod lost_and_found;
 mod notes;
 mod recover;
+mod replica;
 mod uploads;
 
 pub use findings::{Fate, FateGroup, Finding, FindingCounts, count_lost_and_found, finding_counts, findings};
@@ -23,6 +24,8 @@ pub(crate) use notes::{
     LastRemoval, ReachedPeer, forget_notes, note_reached, note_removal, note_removed_version,
 };
 pub(crate) use recover::{recover_file, recover_version};
+pub use replica::ReplicaOf;
+pub(crate) use replica::recover_replica;
 pub(crate) use uploads::note_upload;
 pub use uploads::{FoundUpload, UploadEnd, found_uploads, pending_upload};
 

@@ -7,12 +7,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use mucura_mesh::{BulkRecv, CallError};
 use mucura_metadata::{Checksum, peers};
-use mucura_store::{Body, BodyBytes, BodyFailed, BodyPlan, Digests, SentBody};
+use mucura_store::{Body, BodyBytes, BodyFailed, BodyPlan, Digests, Purpose, SentBody};
 use mucura_types::{NodeId, PlantedBug, is_planted};
 use tokio::time::{Instant, sleep};
 
 use crate::error::SitesError;
-use crate::protocol::{AskBody, BODY, decode, encode};
+use crate::protocol::{AskBody, BODY, CACHE_BODY, decode, encode};
 use crate::sites::Sites;
 
 /// How long the bytes of a version may take. A line on which nothing comes is given up much earlier.
@@ -34,6 +34,7 @@ pub(crate) struct FarBodies<'a> {
     nodes: VecDeque<NodeId>,
     /// What to ask for if the stream breaks now.
     request: AskBody,
+    method: u16,
     recv: BulkRecv,
 }
 
@@ -44,10 +45,12 @@ impl<'a> FarBodies<'a> {
         sites: &'a Sites,
         nodes: Vec<NodeId>,
         request: AskBody,
+        purpose: Purpose,
     ) -> Result<(Self, Vec<SentBody>), SitesError> {
         let mut nodes = VecDeque::from(nodes);
-        let (recv, bodies) = ask(sites, &mut nodes, &request).await?;
-        Ok((Self { sites, nodes, request, recv }, bodies))
+        let method = if purpose == Purpose::Cache { CACHE_BODY } else { BODY };
+        let (recv, bodies) = ask(sites, &mut nodes, method, &request).await?;
+        Ok((Self { sites, nodes, request, method, recv }, bodies))
     }
 
     /// The next body, whose MD5 must be this one; none if it is encrypted.
@@ -74,7 +77,7 @@ impl<'a> FarBodies<'a> {
     async fn go_on(&mut self, of: &SentBody, deadline: Instant) -> Result<(), BodyFailed> {
         while Instant::now() < deadline && self.has_known_node().await {
             sleep(RETRY).await;
-            if let Ok((recv, bodies)) = ask(self.sites, &mut self.nodes, &self.request).await {
+            if let Ok((recv, bodies)) = ask(self.sites, &mut self.nodes, self.method, &self.request).await {
                 // The version may have been deleted there.
                 let is_same = bodies.first() == Some(of);
                 self.recv = recv;
@@ -97,13 +100,14 @@ impl<'a> FarBodies<'a> {
 async fn ask(
     sites: &Sites,
     nodes: &mut VecDeque<NodeId>,
+    method: u16,
     request: &AskBody,
 ) -> Result<(BulkRecv, Vec<SentBody>), SitesError> {
     let mut last = CallError::Unreachable { reason: "the site advertises no node".to_owned() };
     for _ in 0..nodes.len() {
         let Some(node) = nodes.front().copied() else { break };
         nodes.rotate_left(1);
-        match ask_node(sites, node, request).await {
+        match ask_node(sites, node, method, request).await {
             Ok((recv, Some(list))) => return Ok((recv, decode(&list)?)),
             Ok((_, None)) => last = CallError::PeerClosed,
             Err(error) => last = error,
@@ -115,10 +119,11 @@ async fn ask(
 pub(crate) async fn ask_node(
     sites: &Sites,
     node: NodeId,
+    method: u16,
     request: &AskBody,
 ) -> Result<(BulkRecv, Option<Vec<u8>>), CallError> {
     let (_send, mut recv) =
-        sites.mesh().open(node, BODY, encode(request), Instant::now() + BODY_TIMEOUT).await?;
+        sites.mesh().open(node, method, encode(request), Instant::now() + BODY_TIMEOUT).await?;
     let list = recv.recv_message(LIST_BYTES_MAX).await?;
     Ok((recv, list))
 }

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
-use mucura_metadata::keeping::guest_room;
+use mucura_metadata::keeping::{guest_room, keeping};
 use mucura_metadata::{
-    ETag, MissingBody, PeerRecord, Rejection, Replication, VersionPlace, View, bucket_by_id, missing_bodies,
-    nodes, parts_of_upload, peers, version_at,
+    ETag, ExecuteError, MissingBody, PeerRecord, Rejection, Replication, VersionPlace, View, bucket_by_id,
+    missing_bodies, nodes, parts_of_upload, peers, version_at,
 };
-use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, TakenVersion, Work, WorkKind, WorkRun};
+use mucura_store::{
+    Next, Pausing, Purpose, RunsOn, StepFailed, StoreError, TakenVersion, Work, WorkKind, WorkRun,
+};
 use mucura_types::{BucketId, NodeId, Order, SiteId};
 use tokio::task::{self, JoinError, JoinSet};
 use tokio::time::{Instant, timeout_at};
@@ -252,63 +254,83 @@ impl Sites {
         self.scan(read).await
     }
 
-    /// Gets the bytes of a version from the site that made it, or else from any other that has the bucket.
     async fn fetch(&self, bucket: BucketId, missing: MissingBody) -> Result<(), SitesError> {
         let MissingBody { key, order, upload, .. } = missing;
-        let of_key = key.clone();
-        let read = move |view: &dyn View| {
-            let replication = bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
-            let mut others = peers(view)?;
-            others.retain(|site, _| replication.as_ref().is_some_and(|shared| shared.includes(*site)));
-            let version = version_at(view, bucket, &of_key, order)?;
-            let parts = match upload {
-                Some(upload) => parts_of_upload(view, upload, 0, usize::MAX)?,
-                None => Vec::new(),
-            };
-            let mut others = Vec::from_iter(others);
-            others.sort_by_key(|(site, _)| *site != order.site);
-            Ok((version, parts.last().map_or(0, |(number, _)| *number), others))
+        let last_part = move |view: &dyn View| {
+            let parts = upload.map(|upload| parts_of_upload(view, upload, 0, usize::MAX)).transpose()?;
+            Ok(parts.unwrap_or_default().last().map_or(0, |(number, _)| *number))
         };
-        let (Some(version), after, others) = self.read(read).await? else { return Ok(()) };
-        let taken = TakenVersion { bucket, key: key.clone(), order, owner: version.summary.owner };
+        let (version, after) = (VersionPlace { key, order }, self.read(last_part).await?);
+        if self.fetch_from_any(bucket, &version, after, Purpose::Keep).await? {
+            return Ok(());
+        }
+        let others = self.read(move |view| likely_holders(view, bucket, order)).await?;
+        self.give_up(bucket, version, &others).await
+    }
+
+    /// Gets the bytes of a version after the part `after` from any site of its bucket. Returns false if they are still needed,
+    /// and no site has them.
+    pub(crate) async fn fetch_from_any(
+        &self,
+        bucket: BucketId,
+        place: &VersionPlace,
+        after: u16,
+        purpose: Purpose,
+    ) -> Result<bool, SitesError> {
+        let (key, order) = (place.key.clone(), place.order);
+        let read = move |view: &dyn View| {
+            Ok((version_at(view, bucket, &key, order)?, likely_holders(view, bucket, order)?))
+        };
+        let (Some(version), others) = self.read(read).await? else { return Ok(true) };
+        let taken = TakenVersion { bucket, key: place.key.clone(), order, owner: version.summary.owner };
         let plain = version.attributes.encryption.is_none().then_some(version.summary.etag);
         let mut failure = None;
         for (site, record) in &others {
             let nodes = in_turn(record, order).map(|node| NodeId::at_site(*site, node)).collect();
-            let request = AskBody { bucket, key: key.clone(), order, after, start: 0 };
-            match self.fetch_from(nodes, request, &taken, plain).await {
-                Ok(true) => return Ok(()),
+            let request = AskBody { bucket, key: place.key.clone(), order, after, start: 0 };
+            match self.fetch_from(nodes, (request, purpose), &taken, plain).await {
+                Ok(true) => return Ok(true),
                 // That site does not have the bytes either.
                 Ok(false) => {}
                 Err(SitesError::Store(StoreError::Rejected(
                     Rejection::NoSuchVersion | Rejection::NoSuchBucket | Rejection::BytesElsewhere,
-                ))) => return Ok(()),
+                ))) => return Ok(true),
                 Err(error) => failure = Some(error),
             }
         }
-        match failure {
-            Some(error) => Err(error),
-            None => self.give_up(bucket, VersionPlace { key, order }, &others).await,
-        }
+        failure.map_or(Ok(false), Err)
     }
 
     async fn fetch_from(
         &self,
         nodes: Vec<NodeId>,
-        request: AskBody,
+        (request, purpose): (AskBody, Purpose),
         taken: &TakenVersion,
         plain: Option<ETag>,
     ) -> Result<bool, SitesError> {
-        let (mut far, bodies) = FarBodies::open(self, nodes, request).await?;
+        let (mut far, bodies) = FarBodies::open(self, nodes, request, purpose).await?;
         let count = bodies.len();
         for (place, sent) in bodies.into_iter().enumerate() {
             let md5 = plain.map(|etag| sent.part.as_ref().map_or(etag.md5, |(_, part)| part.md5));
             let mut body = far.body(sent.clone(), md5);
-            self.inner().store.take_body(taken, &sent, place + 1 == count, &mut body).await?;
+            self.inner().store.take_body(taken, &sent, (place + 1 == count, purpose), &mut body).await?;
             far.has(&sent);
         }
         Ok(count > 0)
     }
+}
+
+/// The other sites of a bucket. Its keeper comes first, and then the site that has written the version.
+pub(crate) fn likely_holders(
+    view: &dyn View,
+    bucket: BucketId,
+    order: Order,
+) -> Result<Vec<(SiteId, PeerRecord)>, ExecuteError> {
+    let replication = bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
+    let (mut others, keeper) = (Vec::from_iter(peers(view)?), keeping(view, bucket)?.map(|it| it.keeper));
+    others.retain(|(site, _)| replication.as_ref().is_some_and(|shared| shared.includes(*site)));
+    others.sort_by_key(|(site, _)| (Some(*site) != keeper, *site != order.site));
+    Ok(others)
 }
 
 /// The nodes of another site, beginning with another one for each version: the line of a single node would else be the limit.

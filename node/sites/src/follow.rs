@@ -525,6 +525,9 @@ fn is_worth_a_command(view: &dyn View, take: &TakeChanges) -> Result<bool, Execu
     if take.changes.through > take.changes.after && metadata::shares::has_waiting_shares(view, take.bucket)? {
         return Ok(true);
     }
+    if take.changes.through > take.changes.after && metadata::cache::watches_removals(view, take.bucket)? {
+        return Ok(true);
+    }
     if metadata::keys_ahead::has_marks(view, take.bucket, take.from)? {
         return Ok(true);
     }

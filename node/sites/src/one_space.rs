@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::stream::{self, StreamExt as _};
 use mucura_metadata as metadata;
+use mucura_metadata::cache::{Reads, cache_size, recent_reads, spare_sums};
 use mucura_metadata::keeping::{self, KeepingChange, SiteChoice, absent, has_enabled, purgeable};
 use mucura_metadata::usage::{Amount, bucket_usage};
 use mucura_metadata::{
@@ -36,14 +37,38 @@ pub struct KeptBucket {
     pub keeper: String,
     pub is_keeper: bool,
     pub marks: usize,
-    /// The bytes of the versions whose data is here.
+    /// The bytes of the versions whose data is here, apart from the cache.
     pub stored_bytes: u64,
+    /// With the trash.
+    pub cached_bytes: u64,
     pub absent: Amount,
     /// Whether this site has taken the place of a lost keeper, and still lacks data.
     pub has_losses: bool,
 }
 
+/// The cache of this site for the files that it does not keep.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CacheStatus {
+    pub limit_bytes: u64,
+    /// With the files that are being fetched.
+    pub used_bytes: u64,
+    /// The reads of today and yesterday.
+    pub reads: Reads,
+}
+
 impl Sites {
+    pub async fn cache_status(&self) -> Result<CacheStatus, SitesError> {
+        let (limit_bytes, now) = (self.inner().store.cache_limit().await?.bytes, self.now());
+        self.read(move |view| {
+            Ok(CacheStatus {
+                limit_bytes,
+                used_bytes: cache_size(view)?.used(),
+                reads: recent_reads(view, now)?,
+            })
+        })
+        .await
+    }
+
     /// # Errors
     /// `NoSuchSite`, `Store`.
     pub async fn set_one_space(&self, wanted: &str, is_enabled: bool) -> Result<Consent, SitesError> {
@@ -118,6 +143,7 @@ impl Sites {
                 let Some(keeping) = keeping::keeping(view, bucket.id)? else { continue };
                 let (absent, is_keeper) = (absent(view, bucket.id)?.total(), keeping.keeper == own);
                 let usage = bucket_usage(view, bucket.id)?.map(|it| it.usage.total()).unwrap_or_default();
+                let spare = spare_sums(view, bucket.id)?;
                 let may_be_lost = keeping.epoch > 0 && (has_lost_site || !replication.has_peers());
                 found.push(KeptBucket {
                     name,
@@ -125,7 +151,8 @@ impl Sites {
                     keeper: site_name(view, keeping.keeper)?,
                     is_keeper,
                     marks: keeping.marks().filter(|(_, is_kept)| *is_kept).count(),
-                    stored_bytes: usage.minus(absent).bytes,
+                    stored_bytes: usage.minus(absent).minus(spare.cached).bytes,
+                    cached_bytes: spare.cached.plus(spare.cached_trash).bytes,
                     absent,
                     has_losses: is_keeper && may_be_lost && absent.objects > 0,
                 });

@@ -64,6 +64,12 @@ pub(crate) const FORWARD: u16 = 263;
 /// Sends zeros, to measure the speed of the link.
 pub(crate) const SPEED_TEST: u16 = 264;
 
+/// Asks the keeper of a bucket whether it has versions with their data. It needs format version 15.
+pub(crate) const HOLDS: u16 = 265;
+
+/// As [`BODY`], for the cache. It has the priority of [`READ`], whose further calls it is to save. It needs format version 15.
+pub(crate) const CACHE_BODY: u16 = 266;
+
 /// Follows the [`AskBuckets`] of such a call. A bucket that is missing is at the beginning.
 pub(crate) type PathCursors = BTreeMap<BucketId, PathCursor>;
 
@@ -298,6 +304,7 @@ mod tests {
             AskOwnDirectory, OwnDirectory, AskVersion, AskRead, AskBody, AskHandedOver, AskDirectory, DirectoryNews,
             AskBuckets, BucketNews, Linked, AskLink, AskDigest, RangeDigest, mucura_store::SentBody, DirectoryNews2,
             PathPage, AskAccounts, mucura_metadata::accounts::EntryPage, mucura_metadata::Lineage,
+            mucura_metadata::cache::HoldsRequest,
         );
     }
 }

@@ -6,19 +6,19 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::stream;
 use mucura_mesh::{BoxFuture, BulkRecv};
-use mucura_metadata::{Rejection, peers};
+use mucura_metadata::Rejection;
 use mucura_store::{
-    ForwardedBody, ForwardedRequest, ForwardedResponse, ObjectStream, OtherSites, OwnersSharing, SentBody,
-    StoreError, TakenVersion,
+    FarRead, ForwardedBody, ForwardedRequest, ForwardedResponse, ObjectStream, OtherSites, OwnersSharing,
+    SentBody, StoreError, TakenVersion,
 };
-use mucura_types::{BucketId, NodeId, Order};
+use mucura_types::{BucketId, NodeId, Order, WriteId};
 use tokio::time::Instant;
 
 use crate::error::SitesError;
 use crate::far_bodies::ask_node;
-use crate::fetch::in_turn;
+use crate::fetch::{in_turn, likely_holders};
 use crate::first_response::first_response;
-use crate::protocol::{AskBody, AskRead, READ, decode, encode};
+use crate::protocol::{AskBody, AskRead, BODY, READ, decode, encode};
 use crate::sites::Sites;
 
 /// How long a client may take for one range.
@@ -34,7 +34,7 @@ impl OtherSites for Sites {
         Box::pin(async move {
             let TakenVersion { bucket, key, order, .. } = version;
             let request = encode(&AskRead { bucket, key, order, start: range.start, end: range.end });
-            let nodes = self.nodes_to_read_from(order).await?;
+            let nodes = self.nodes_to_read_from(bucket, order).await?;
             let attempts = nodes.into_iter().map(|node| self.open_range(node, request.clone())).collect();
             first_response(attempts).await.map(bytes_of).ok_or(StoreError::Elsewhere)
         })
@@ -49,10 +49,19 @@ impl OtherSites for Sites {
         Box::pin(async move {
             let TakenVersion { bucket, key, order, .. } = version;
             let request = AskBody { bucket, key, order, after, start };
-            let nodes = self.nodes_to_read_from(order).await?;
+            let nodes = self.nodes_to_read_from(bucket, order).await?;
             let attempts = nodes.into_iter().map(|node| self.open_stored(node, &request)).collect();
             first_response(attempts).await.ok_or(StoreError::Elsewhere)
         })
+    }
+
+    fn note_local_read(&self, body: WriteId) {
+        self.inner().cache.note_local(body);
+    }
+
+    fn note_far_read<'a>(&'a self, version: &'a TakenVersion, read: FarRead) -> BoxFuture<'a, bool> {
+        // A read goes on without the cache if that fails.
+        Box::pin(async move { self.use_far_version(version, read).await.unwrap_or(false) })
     }
 
     fn forward<'a>(
@@ -85,18 +94,19 @@ fn for_client(error: SitesError) -> StoreError {
 }
 
 impl Sites {
-    /// The nodes of all other sites, beginning with those of the site that wrote the version.
-    async fn nodes_to_read_from(&self, order: Order) -> Result<Vec<NodeId>, StoreError> {
-        let mut known = Vec::from_iter(Sites::read(self, peers).await.map_err(|_| StoreError::Elsewhere)?);
-        known.sort_by_key(|(site, _)| *site != order.site);
-        let nodes = known
-            .iter()
-            .map(|(site, record)| in_turn(record, order).map(|node| NodeId::at_site(*site, node)));
-        Ok(nodes.flatten().collect())
+    /// The nodes of the bucket's other sites. The sites take turns, because all nodes of one that lacks the data say so.
+    async fn nodes_to_read_from(&self, bucket: BucketId, order: Order) -> Result<Vec<NodeId>, StoreError> {
+        let known = Sites::read(self, move |view| likely_holders(view, bucket, order)).await;
+        let mut nodes = Vec::new();
+        for (site, record) in &known.map_err(|_| StoreError::Elsewhere)? {
+            nodes.extend(in_turn(record, order).map(|node| NodeId::at_site(*site, node)).enumerate());
+        }
+        nodes.sort_by_key(|(rank, _)| *rank);
+        Ok(nodes.into_iter().map(|(_, node)| node).collect())
     }
 
     async fn open_stored(&self, node: NodeId, request: &AskBody) -> Option<(Vec<SentBody>, ObjectStream)> {
-        let (recv, list) = ask_node(self, node, request).await.ok()?;
+        let (recv, list) = ask_node(self, node, BODY, request).await.ok()?;
         let bodies = decode::<Vec<SentBody>>(&list?).ok().filter(|bodies| !bodies.is_empty())?;
         Some((bodies, bytes_of(recv)))
     }

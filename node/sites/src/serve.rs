@@ -23,9 +23,9 @@ use crate::audit::AskDigest;
 use crate::error::SitesError;
 use crate::protocol::{
     ACCOUNT_COPY, ACCOUNT_PROGRESS, ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead,
-    AskVersion, BODY, BUCKETS, BUCKETS_2, BUCKETS_3, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DIRECTORY_3,
-    DirectoryNews, DirectoryNews2, FORWARD, GAPS, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors,
-    PathPages, Position, READ, ROOM_MAX, SPEED_TEST, TELL_AGAIN, decode, encode,
+    AskVersion, BODY, BUCKETS, BUCKETS_2, BUCKETS_3, BucketNews, CACHE_BODY, DIGEST, DIRECTORY, DIRECTORY_2,
+    DIRECTORY_3, DirectoryNews, DirectoryNews2, FORWARD, GAPS, HANDED_OVER, HOLDS, LACKS_BODY, NODES,
+    OWN_DIRECTORY, PathCursors, PathPages, Position, READ, ROOM_MAX, SPEED_TEST, TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -376,6 +376,7 @@ impl Service for ServeSites {
                 TELL_AGAIN => self.tell_again(peer, &payload).await,
                 LACKS_BODY => self.lacks_body(peer, &payload).await,
                 NODES => self.0.take_nodes(peer, &payload).await,
+                HOLDS => self.0.answer_holds(peer, &payload).await,
                 DIGEST => self.digest(peer, &payload).await,
                 _ => return Err(Refusal::UnknownMethod),
             };
@@ -398,6 +399,10 @@ impl Service for ServeSites {
             let peer = from.site_and_node().0;
             let sent = match method {
                 BODY => self.send_body(peer, &header, &mut send).await,
+                CACHE_BODY => {
+                    send.hurry();
+                    self.send_body(peer, &header, &mut send).await
+                }
                 READ => self.send_range(peer, &header, &mut send).await,
                 SPEED_TEST => speed_test::serve(&header, &mut send, recv).await,
                 FORWARD => self.0.take_forwarded(peer, &header, &mut send, recv).await,

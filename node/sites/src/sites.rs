@@ -20,6 +20,7 @@ use tokio::sync::Semaphore;
 
 use crate::address_book::KeepAddresses;
 use crate::audits::AuditBuckets;
+use crate::cache::{CacheUse, FillCache};
 use crate::error::SitesError;
 use crate::fetch::FetchBodies;
 use crate::follow::FollowSites;
@@ -28,6 +29,7 @@ use crate::link::LinkHandler;
 use crate::pace::{HourlyLimit, Pace};
 use crate::protocol::AboutSite;
 use crate::serve::{ServeSites, UNDER_WAY_KIB};
+use crate::spare_copies::DropSpareCopies;
 
 /// How long a request about other sites may take at this one.
 pub(crate) const PROPOSE: Duration = Duration::from_secs(10);
@@ -50,6 +52,7 @@ pub(crate) struct Inner {
     pub(crate) store: Store,
     pub(crate) mesh: Mesh,
     pub(crate) pace: Pace,
+    pub(crate) cache: CacheUse,
     /// The reference is weak, because the front ends hold this.
     pub(crate) forwarded: OnceLock<Weak<dyn ForwardedRequests>>,
     under_way: Mutex<BTreeMap<SiteId, Arc<Semaphore>>>,
@@ -91,6 +94,7 @@ impl Sites {
             store,
             mesh,
             pace: Pace::default(),
+            cache: CacheUse::default(),
             forwarded: OnceLock::new(),
             under_way: Mutex::default(),
         }));
@@ -109,6 +113,10 @@ impl Sites {
         sites.0.store.run(move || FetchBodies::new(fetcher.clone()));
         let spreader = sites.clone();
         sites.0.store.run(move || crate::spread::SpreadNames::new(spreader.clone()));
+        let filler = sites.clone();
+        sites.0.store.run(move || FillCache::new(filler.clone()));
+        let dropper = sites.clone();
+        sites.0.store.run(move || DropSpareCopies::new(dropper.clone()));
         let limiter = sites.clone();
         sites.0.store.run(move || LimitFeeds(limiter.clone()));
         let auditor = sites.clone();

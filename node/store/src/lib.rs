@@ -53,6 +53,7 @@ pub use body::reader::ObjectReader;
 pub use encryption::sealed::{SITE_KEYS_FROM, SiteKey, SiteKeyRing};
 pub use mucura_identity::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
 pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
+pub use objects::cache::CacheLimit;
 pub use objects::copies::{Copies, KeptFolders, LocatedFiles, ReplicationStatus};
 pub use objects::folder_rename::{COPIES_AT_ONCE, FolderFile, RenameAuthority, Verdict};
 pub use objects::forwarding::{
@@ -65,7 +66,7 @@ pub use objects::object::{
 };
 pub use objects::operations::OPERATIONS_JOB;
 pub use objects::renames::NameClash;
-pub use objects::replicas::{OtherSites, OwnersSharing, SentBody, TakenVersion};
+pub use objects::replicas::{FarRead, OtherSites, OwnersSharing, Purpose, SentBody, TakenVersion};
 pub use objects::sync::Subfolders;
 pub use objects::undelete::{RestoreOptions, RestoreSelection, Undelete, UndeletePlace, UndeletedPage};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};

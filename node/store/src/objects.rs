@@ -3,6 +3,7 @@
 //! Invariant: this part is built on chunk I/O, and knows nothing of maintenance.
 
 pub(crate) mod buckets;
+pub(crate) mod cache;
 mod classes;
 pub(crate) mod commit;
 pub(crate) mod copies;

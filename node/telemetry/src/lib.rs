@@ -29,7 +29,7 @@ pub use dependencies::DependencySample;
 pub use integrity::IntegritySample;
 pub use logging::{LogFormat, LoggingError, check_filter, start_logging};
 pub use metrics::{Metrics, MetricsError};
-pub use node::{DiskSample, DriveSample, NodeSample, OtherSiteSample, RaftSample, SiteSample};
+pub use node::{CacheSample, DiskSample, DriveSample, NodeSample, OtherSiteSample, RaftSample, SiteSample};
 pub use operations::OperationSample;
 pub use s3::{OTHER_OPERATION, S3Metrics, S3Request, StatusClass};
 pub use work::WorkSample;

@@ -50,6 +50,8 @@ pub struct NodeSample {
     pub has_hold: Option<bool>,
     /// Other sites, if this node leads.
     pub other_sites: Vec<OtherSiteSample>,
+    /// The cache for the files of other sites, if this node leads.
+    pub cache: Option<CacheSample>,
     pub works: Vec<WorkSample>,
     pub backends: Vec<BackendSample>,
     pub dependencies: DependencySample,
@@ -60,6 +62,15 @@ pub struct NodeSample {
     pub mesh_calls: Vec<OperationSample>,
     /// Labelled by the name of the call.
     pub admin_calls: Vec<OperationSample>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CacheSample {
+    pub used_bytes: u64,
+    pub limit_bytes: u64,
+    /// The requests of today and yesterday.
+    pub hits: u64,
+    pub misses: u64,
 }
 
 /// How far another site is behind this one.
@@ -176,6 +187,8 @@ pub(crate) struct NodeGauges {
     site_held: IntGaugeVec,
     site_kept_bytes: IntGaugeVec,
     site_far_bytes: IntGaugeVec,
+    cache_bytes: IntGaugeVec,
+    cache_reads: IntGaugeVec,
     bytes_waiting: IntGaugeVec,
     slow_drives: IntGaugeVec,
     works: WorkMetrics,
@@ -345,6 +358,16 @@ impl NodeGauges {
                 "Bytes of those buckets that this site lists, and reads from the other site.",
                 "site",
             )?,
+            cache_bytes: many(
+                "mucura_cache_bytes",
+                "Bytes that the cache for the files of other sites holds, and its limit.",
+                "kind",
+            )?,
+            cache_reads: many(
+                "mucura_cache_reads",
+                "Requests of today and yesterday that the cache has served, and that went to another site.",
+                "result",
+            )?,
             site_held: many(
                 "mucura_site_held_buckets",
                 "Buckets whose replication is paused after a mass deletion at the other site.",
@@ -473,6 +496,8 @@ impl NodeGauges {
             &self.site_held,
             &self.site_kept_bytes,
             &self.site_far_bytes,
+            &self.cache_bytes,
+            &self.cache_reads,
         ] {
             gauges.reset();
         }
@@ -486,6 +511,12 @@ impl NodeGauges {
             if let Some(behind_s) = site.behind_s {
                 self.site_behind.with_label_values(&label).set(gauge(behind_s));
             }
+        }
+        if let Some(cache) = now.cache {
+            self.cache_bytes.with_label_values(&["used"]).set(gauge(cache.used_bytes));
+            self.cache_bytes.with_label_values(&["limit"]).set(gauge(cache.limit_bytes));
+            self.cache_reads.with_label_values(&["hit"]).set(gauge(cache.hits));
+            self.cache_reads.with_label_values(&["miss"]).set(gauge(cache.misses));
         }
         self.works.set(&now.works);
         self.backends.set(&now.backends);

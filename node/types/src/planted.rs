@@ -115,10 +115,26 @@ pub enum PlantedBug {
     ShareTakesRenameForUpload,
     /// A concurrent upload counts as shared although its writer did not know the folder.
     ShareIgnoresBirth,
+    /// A site confirms that it has a version although it is not the keeper.
+    AnySiteConfirms,
+    /// A copy is dropped on the answer of a keeper that has been replaced since.
+    KeeperEpochIgnored,
+    /// The keeper confirms a renamed version because it has the data under the old name.
+    ConfirmedByBody,
+    /// The keeper confirms a version whose lock it has not seen.
+    ConfirmedWithoutDots,
+    /// The keeper confirms a version whose shards it has lost.
+    ConfirmedByRecord,
+    /// A site renames a version whose data it does not have.
+    FarVersionRenamed,
+    /// The versions whose data only a lost keeper has are removed without an operator.
+    LostKeepersFilesRemoved,
+    /// The trash frees a deleted version that another site may have locked.
+    RemovalNotWatched,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 54] = [
+    pub const ALL: [Self; 62] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -173,6 +189,26 @@ impl PlantedBug {
         Self::ShareSkipsSourceCheck,
         Self::ShareTakesRenameForUpload,
         Self::ShareIgnoresBirth,
+        Self::AnySiteConfirms,
+        Self::KeeperEpochIgnored,
+        Self::ConfirmedByBody,
+        Self::ConfirmedWithoutDots,
+        Self::ConfirmedByRecord,
+        Self::FarVersionRenamed,
+        Self::LostKeepersFilesRemoved,
+        Self::RemovalNotWatched,
+    ];
+
+    /// The weaker rules for dropping a copy, which the model of three sites in `mucura-metadata` catches.
+    pub const FOR_DROPS: [Self; 8] = [
+        Self::AnySiteConfirms,
+        Self::KeeperEpochIgnored,
+        Self::ConfirmedByBody,
+        Self::ConfirmedWithoutDots,
+        Self::ConfirmedByRecord,
+        Self::FarVersionRenamed,
+        Self::LostKeepersFilesRemoved,
+        Self::RemovalNotWatched,
     ];
 
     /// The weaker rules for shares, which the model of three sites in `mucura-identity` catches.

@@ -1,4 +1,4 @@
-"""Operators give their sites one space, and people choose the folders that all sites keep."""
+"""Operators give their sites one space, keepers and caches. People choose the folders that all sites keep."""
 
 from harness.fleet import KEYS
 
@@ -6,6 +6,7 @@ from ..actor import Actor
 from ..centre import eventually
 from ..client import require
 from ..draw import FOLDERS
+from ..replication import forget_spare_copies
 from ..world import Violation
 from .registry import step
 
@@ -63,6 +64,35 @@ def keep(world, site, user, bucket, folder, kept):
         if response.status == 200 and ("x-amz-replication-status" in response.headers) != (kept == "yes"):
             text = f"the status of {bucket}/{key} at {site} does not follow its folder's mark"
             world.report(Violation("verdict", (bucket, key), text, bucket.facts))
+
+
+@step(5, site=_site_of_kept_bucket, size=("0", "0", "2MB"))
+def resize_cache(world, site, size):
+    """The checks read far files, and so fill the cache."""
+    site.ctl("config", "set", "replication.cache_bytes", size)
+    site.drops_copies = True
+    site.facts.add("small cache")
+    for bucket in world.buckets_at(site):
+        forget_spare_copies(world, bucket)
+
+
+def _home_of_kept_bucket(draw):
+    _site_of_kept_bucket(draw)
+    return draw.bucket.home
+
+
+@step(3, is_thorough=True, site=_home_of_kept_bucket, other=lambda draw: draw.one_of(draw.bucket.sites))
+def move_keeper(world, site, bucket, other):
+    require(bucket.keeper and other in bucket.sites and world.is_calm, "it has no keeper, or a fault lasts")
+    site.ctl("bucket", "keeper", bucket, "--to", other)
+    bucket.keeper = other
+    bucket.facts.add("keeper moved")
+
+    def has_all():
+        states = [it for it in _state(other)["buckets"] if it["bucket"] == bucket.name]
+        return any(it["is_keeper"] and not it["absent_versions"] for it in states)
+
+    world.expect(eventually(has_all), other, f"the new keeper of {bucket} does not fetch all data")
 
 
 def purge_lost_files(world, site, lost, bucket):

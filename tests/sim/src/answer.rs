@@ -1,6 +1,7 @@
 //! Carries out the clients' requests on a node's store. In `mucura serve` the S3 front end does this.
 
 mod archive;
+mod cache;
 mod moves;
 mod recovery;
 mod renames;
@@ -16,7 +17,8 @@ use futures_util::StreamExt;
 use mucura_consensus::{Consensus, ConsensusError};
 use mucura_member::{Member, MemberError};
 use mucura_metadata::{
-    BucketChange, DeleteCondition, DeleteObject, ListQuery, Rejection, VersionId, WriteCondition,
+    BucketChange, BucketRecord, DeleteCondition, DeleteObject, ListQuery, Rejection, VersionId,
+    WriteCondition,
 };
 use mucura_store::{
     Body, BodySize, CompleteRequest, CopySource, Deleted, DriveServiceState, Fresh, LeavingError, NewUpload,
@@ -30,6 +32,7 @@ use crate::console::LOOK;
 use crate::inventory;
 use crate::node::Machine;
 use crate::requests::{Ask, Failure, Got, Reply, SiteState, failure_of};
+pub(crate) use cache::CacheAsk;
 pub(crate) use moves::MoveAsk;
 pub(crate) use recovery::{RecoveryAsk, RecoveryState};
 pub(crate) use renames::{AllowAll, Files, RenameAsk};
@@ -74,14 +77,14 @@ impl Handler {
             }
             Ask::Get { key, version, range } => {
                 let fresh = self.fresh().await?;
-                let bucket = self.bucket(&fresh).await?;
-                let info = fresh.object(bucket, &key, version).await.map_err(failure_of)?;
+                let bucket = self.record(&fresh).await?;
+                let info = fresh.object(bucket.id, &key, version).await.map_err(failure_of)?;
                 let Some(info) = info.filter(|info| !info.record.summary.delete_marker) else {
                     return Ok(Reply::Got(None));
                 };
                 let size = info.record.summary.size;
                 let range = range.start.min(size)..range.end.min(size);
-                let reader = fresh.reader(bucket, &key, &info, None).map_err(failure_of)?;
+                let reader = fresh.reader_with_replicas(&bucket, &key, &info, None).map_err(failure_of)?;
                 let mut stream = reader.open(range).await.map_err(failure_of)?;
                 let mut bytes = Vec::new();
                 let read = async {
@@ -259,6 +262,7 @@ impl Handler {
             Ask::OneSpace { with } => self.enable_one_space(&with).await,
             Ask::Mark { prefix, is_kept } => self.mark(prefix, is_kept).await,
             Ask::Marks => self.marks().await,
+            Ask::Cache(ask) => self.cache(ask).await,
             Ask::TakeOver { of } => self.take_over(&of).await,
             Ask::MoveHome { to } => self.move_home(to).await,
             Ask::SettleCopy { removes } => self.settle_copy(removes).await,
@@ -349,13 +353,21 @@ impl Handler {
     }
 
     async fn bucket_named(&self, name: &str, fresh: &Fresh) -> Result<BucketId, Failure> {
+        Ok(self.record_named(name, fresh).await?.id)
+    }
+
+    async fn record(&self, fresh: &Fresh) -> Result<BucketRecord, Failure> {
+        self.record_named(self.bucket_name, fresh).await
+    }
+
+    async fn record_named(&self, name: &str, fresh: &Fresh) -> Result<BucketRecord, Failure> {
         let bucket = fresh.bucket(name).await.map_err(nothing_done)?;
         let is_gone = || match &self.node.sites {
             // Another site decides whether this one has the bucket.
             Some(_) => Failure::Refused("the site does not have the bucket".into()),
             None => Failure::Wrong(format!("the bucket {name} is gone")),
         };
-        Ok(bucket.ok_or_else(is_gone)?.id)
+        bucket.ok_or_else(is_gone)
     }
 
     fn limit(&self) -> Duration {

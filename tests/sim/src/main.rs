@@ -69,6 +69,9 @@ struct Arguments {
     /// Simulates two linked sites with all features in use, of which one is rebuilt from a backup.
     #[arg(long, conflicts_with_all = ["sites", "moves"])]
     recovery: bool,
+    /// Simulates three sites with one space and a small cache, of which one is rebuilt from a backup.
+    #[arg(long, conflicts_with_all = ["sites", "moves", "recovery"])]
+    cache: bool,
     /// Simulates a large site on spinning disks, and prints how long its jobs take.
     #[arg(long, exclusive = true, num_args = 0.., value_name = "WHAT", long_help = scale::HELP)]
     scale: Option<Vec<String>>,
@@ -100,7 +103,7 @@ struct Arguments {
 const SEEDS_FOR_A_BUG: std::ops::Range<u64> = 1..301;
 
 fn main() -> ExitCode {
-    let Arguments { sites, moves, recovery, scale, seed, seeds, coverage, twice, quiet, bug, bugs } =
+    let Arguments { sites, moves, recovery, cache, scale, seed, seeds, coverage, twice, quiet, bug, bugs } =
         Arguments::parse();
     if let Some(words) = scale {
         return scale::run(&words);
@@ -110,6 +113,7 @@ fn main() -> ExitCode {
         None if sites => Scenario::LinkedSites,
         None if moves => Scenario::Moves,
         None if recovery => Scenario::Recovery,
+        None if cache => Scenario::Cache,
         None => Scenario::OneSite,
         Some(bug) => planted::scenario_of(bug),
     };

@@ -12,7 +12,7 @@ pub(crate) fn names() -> Vec<String> {
     PlantedBug::ALL
         .iter()
         .filter(|bug| !PlantedBug::FOR_DRILLS.contains(bug) && !PlantedBug::FOR_CREDENTIALS.contains(bug))
-        .filter(|bug| !PlantedBug::FOR_SHARES.contains(bug))
+        .filter(|bug| !PlantedBug::FOR_SHARES.contains(bug) && !PlantedBug::FOR_DROPS.contains(bug))
         .map(|bug| format!("{bug:?}"))
         .collect()
 }

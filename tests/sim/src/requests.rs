@@ -168,6 +168,7 @@ pub(crate) enum Ask {
         is_kept: bool,
     },
     Marks,
+    Cache(crate::answer::CacheAsk),
     /// Make this site the home of the buckets of another one, though that may live.
     TakeOver {
         of: String,
@@ -225,6 +226,8 @@ pub(crate) enum Reply {
     Versions(Vec<ListedVersion>),
     Pending(usize),
     Marks(mucura_store::KeptFolders),
+    /// What a site has met, for the coverage.
+    Events(std::collections::BTreeSet<&'static str>),
     Tagging(Option<Bytes>),
     Invitation(String),
     /// What a request about tenants has made or found.

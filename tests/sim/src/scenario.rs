@@ -20,13 +20,15 @@ pub(crate) enum Scenario {
     Moves,
     /// Two linked sites with all features in use, through rebuilds and stale copies.
     Recovery,
+    /// Three linked sites with one space and a small cache, whose keeper moves, and of which one is rebuilt.
+    Cache,
 }
 
 impl Scenario {
     pub(crate) fn simulate(self, seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome {
         match self {
             Self::OneSite | Self::Moves => site::simulate(seed, self == Self::Moves, trace, coverage),
-            Self::LinkedSites => sites::simulate(seed, trace, coverage),
+            Self::LinkedSites | Self::Cache => sites::simulate(seed, self == Self::Cache, trace, coverage),
             Self::Recovery => recovery::simulate(seed, trace, coverage),
         }
     }
@@ -38,6 +40,7 @@ impl Scenario {
             Self::LinkedSites => "--sites ",
             Self::Moves => "--moves ",
             Self::Recovery => "--recovery ",
+            Self::Cache => "--cache ",
         }
     }
 
@@ -46,7 +49,7 @@ impl Scenario {
         match self {
             Self::OneSite => 1..6,
             Self::LinkedSites | Self::Recovery => 1..3,
-            Self::Moves => 1..2,
+            Self::Moves | Self::Cache => 1..2,
         }
     }
 
@@ -56,7 +59,7 @@ impl Scenario {
             Self::OneSite => 1..251,
             // Some of it takes two rare choices, such as a hold and then the deletion of the same version.
             Self::LinkedSites => 1..201,
-            Self::Moves => 1..41,
+            Self::Moves | Self::Cache => 1..41,
             Self::Recovery => 1..81,
         }
     }
@@ -68,6 +71,7 @@ impl Scenario {
             Self::LinkedSites => coverage::of_linked_sites(),
             Self::Moves => crate::moves::to_meet(),
             Self::Recovery => recovery::to_meet(),
+            Self::Cache => sites::CACHE_EVENTS.map(str::to_owned).to_vec(),
         }
     }
 }

@@ -2,6 +2,7 @@
 //! end all sites must answer alike, and nothing may be lost that nobody removed who had it in front of him.
 
 mod attributes;
+mod cache;
 mod client;
 mod faults;
 mod ledger;
@@ -34,6 +35,7 @@ use orders::Orders;
 use shape::{SitesShape, site_id, site_name};
 use workload::{PATIENCE, Workload};
 
+pub(crate) use cache::CACHE_EVENTS;
 pub(crate) use client::OPERATIONS;
 pub(crate) use faults::KINDS;
 
@@ -41,9 +43,9 @@ pub(crate) use faults::KINDS;
 const TICK: Duration = Duration::from_millis(4);
 
 /// Runs linked sites through the faults of a seed.
-pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome {
+pub(crate) fn simulate(seed: u64, has_small_cache: bool, trace: &Trace, coverage: &Coverage) -> Outcome {
     let mut sim = empty_simulation(seed, TICK);
-    let shape = SitesShape::of(seed);
+    let shape = if has_small_cache { SitesShape::with_small_cache(seed) } else { SitesShape::of(seed) };
     let history = History::new(trace.clone(), coverage.clone());
     history.event(&format!("{shape:?}"));
     let mut machines = Vec::new();
@@ -73,6 +75,7 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
         orders: orders.clone(),
         collects_all_garbage: !plan.has_fast_clock(),
         keeps_acknowledged_writes: plan.set_back.is_none(),
+        rebuilt: plan.rebuilt,
     };
     sim.client("clients", async move { workload.run().await.map_err(Into::into) });
     let choices = Choices::new(seed, "damage");
@@ -80,7 +83,7 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
     let mut sites = LinkedSites { world, shape, lines, orders, ledger };
     sites.set_latency(sites.shape.latency);
     match sites.live(&plan) {
-        Ok(()) if plan.has_fast_clock() => {}
+        Ok(()) if plan.has_fast_clock() || plan.rebuilt.is_some() => {}
         Ok(()) => sites.inspect(),
         Err(error) => history.wrong(error),
     }

@@ -24,6 +24,22 @@ object! {
         pub links: Vec<OneSpaceLink>,
         /// The buckets that have a keeper, by name.
         pub buckets: Vec<KeptBucket>,
+        /// `null` if this site takes no part in replication.
+        pub cache: Option<SiteCache>,
+    }
+}
+
+object! {
+    /// The cache for the files that this site reads from their keeper.
+    pub struct SiteCache {
+        /// The setting `replication.cache_bytes`.
+        pub limit_bytes: u64,
+        /// The bytes that it holds, or has reserved for files on their way.
+        pub used_bytes: u64,
+        /// The requests that it has served today and yesterday, in UTC.
+        pub hits: u64,
+        /// The requests that went to another site in that time.
+        pub misses: u64,
     }
 }
 
@@ -52,8 +68,10 @@ object! {
         pub is_keeper: bool,
         /// The number of folders that all its sites keep.
         pub marked_folders: u64,
-        /// The bytes whose data this site has, without the trash.
+        /// The bytes whose data this site has, without the trash and the cache.
         pub stored_bytes: u64,
+        /// The bytes in the cache, which do not count as safe.
+        pub cached_bytes: u64,
         /// The number of versions whose data this site does not have.
         pub absent_versions: u64,
         /// Their size in bytes.
@@ -70,6 +88,7 @@ impl KeptBucket {
             is_keeper: false,
             marked_folders: 1,
             stored_bytes: 42_000_000,
+            cached_bytes: 6_000_000_000,
             absent_versions: 1200,
             absent_bytes: 300_000_000_000,
         }
@@ -83,7 +102,8 @@ impl OneSpaceLink {
 }
 
 call!(GetOneSpace => OneSpace, GET, Auditor, {
-    (Self {}, OneSpace { links: vec![OneSpaceLink::example()], buckets: vec![KeptBucket::example()] })
+    let cache = Some(SiteCache { limit_bytes: 100_000_000_000, used_bytes: 6_000_000_000, hits: 950, misses: 50 });
+    (Self {}, OneSpace { links: vec![OneSpaceLink::example()], buckets: vec![KeptBucket::example()], cache })
 });
 
 object! {
@@ -134,7 +154,7 @@ impl crate::call::Call for RestrictBucket {
 }
 
 object! {
-    /// Makes a site the keeper of a bucket. It then fetches all data of the bucket, and no site removes any.
+    /// Makes a site the keeper of a bucket. It fetches all data of the bucket, and the former keeper then drops what is not marked.
     #[serde(deny_unknown_fields)]
     pub struct MoveKeeper {
         /// The name of a bucket whose home is this site.

@@ -12,7 +12,7 @@ use crate::record::{
     Attributes, FoundObject, FoundShards, NodeRecord, PartRecord, Seal, ShardException, VersionSummary,
 };
 use crate::reply_type::{Completion, StoredVersion};
-use crate::search::{self, Doubt, Finding, FoundUpload, KeyState};
+use crate::search::{self, Doubt, Finding, FoundUpload, KeyState, ReplicaOf};
 
 commands! {
     pub enum RebuildCommand {
@@ -56,6 +56,11 @@ commands! {
         EndHold {
             number: 110, since: 8, reply: (),
             decide: |c, cx| hold::end(c.since, cx.stamps, cx.rows),
+        }
+        RecoverReplica {
+            number: 169, since: 15, reply: (),
+            stores_data: true,
+            decide: |c, cx| search::recover_replica(c, cx.stamps, cx.rows),
         }
         RecoverFile {
             number: 132, since: 15, reply: (),
@@ -261,4 +266,16 @@ pub struct NewPlaces {
     /// The exceptions that the chunk must have, or it stays as it is.
     pub before: Vec<ShardException>,
     pub after: Vec<ShardException>,
+}
+
+/// Gives a version of another site the body, or the part, that this site had fetched before it was rebuilt.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RecoverReplica {
+    pub bucket: BucketId,
+    pub key: Bytes,
+    pub of: ReplicaOf,
+    pub body: WriteId,
+    pub copy: NewCopy,
+    /// A new ID for the parts of the version, if this is the first one.
+    pub upload: WriteId,
 }

@@ -13,7 +13,7 @@ use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::usage;
 use crate::view::View;
-use crate::{imports, keys, placement, rename};
+use crate::{cache, imports, keys, placement, rename};
 
 /// The most parts of an upload that one command forgets.
 const STEP: usize = 256;
@@ -46,7 +46,7 @@ fn garbage_of(body: &Body) -> Option<Garbage> {
 }
 
 /// Lists the parts of an aborted upload as garbage. No client ever saw them, so they may go at once.
-pub(super) fn discard_upload(upload: WriteId, stamps: &mut Stamps, rows: &Overlay<'_>) {
+pub(crate) fn discard_upload(upload: WriteId, stamps: &mut Stamps, rows: &Overlay<'_>) {
     discard(GarbageClass::AtOnce, Garbage::Upload(upload), stamps, rows);
 }
 
@@ -124,6 +124,7 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
         rows.drop_version(bucket, &listed.key, listed.order);
         discard_body(&listed.version.body, GarbageClass::AtOnce, stamps, rows);
         missing::forget(bucket, listed.order, stamps, rows)?;
+        cache::forget_body(&listed.version.body, rows)?;
     }
     let uploads = UploadQuery { max: STEP - versions.len(), ..UploadQuery::default() };
     let uploads = query::list_uploads(rows, bucket, &uploads)?.uploads;
@@ -135,6 +136,7 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
     for (place, trashed) in query::list_trash(rows, bucket, &[], None, STEP - gone)? {
         rows.delete(keys::trash(bucket, &place));
         discard_trashed(&trashed, stamps, rows);
+        cache::forget_body(&trashed.version.body, rows)?;
         gone += 1;
     }
     let others =

@@ -380,7 +380,7 @@ impl<'a> Merger<'a> {
                 self.contested.extend(slot.newest().map(|_| key.clone()));
                 let renamed = after.lineage.renamed.as_ref().map(|renamed| renamed.body_of);
                 let is_far = after.body == Body::Elsewhere
-                    && self.keeping.as_ref().is_some_and(|it| !it.wants(stamps.site(), key, order));
+                    && self.keeping.as_ref().is_some_and(|it| !it.is_kept_at(stamps.site(), key));
                 self.sum.bytes += if renamed.is_some() || is_far { 0 } else { after.summary.size };
                 if after.body == Body::Elsewhere {
                     let is_changed = after.merge.is_some();

@@ -1,7 +1,7 @@
 //! Versions whose bytes are at another site, until they have come or the version is removed.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, Order, SiteId};
+use mucura_types::{BucketId, Order, PlantedBug, SiteId, WriteId, is_planted};
 
 use crate::command::TakeBody;
 use crate::decide::Decided;
@@ -13,7 +13,7 @@ use crate::execute::ExecuteError;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::{Body, GarbageClass, MissingBody, MissingSum, PartRecord, VersionPlace};
+use crate::record::{Body, GarbageClass, MissingBody, MissingSum, PartRecord, VersionPlace, VersionRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::sync::renew_fingerprint;
@@ -35,7 +35,7 @@ pub(crate) fn note(
 
 /// Notes where this site has stored bytes that have come from another one.
 pub(crate) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
-    let TakeBody { bucket, key, order, part, body } = take;
+    let TakeBody { bucket, key, order, .. } = take;
     let Some(bucket) = query::bucket_by_id(rows, *bucket)? else {
         return Err(Rejection::NoSuchBucket.into());
     };
@@ -48,38 +48,68 @@ pub(crate) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>
     if keeping::guest_room(rows, stamps.site(), bucket.id)?.is_some_and(|room| !room.fits(missing.bytes)) {
         return Err(Rejection::BytesElsewhere.into());
     }
-    let is_whole = match part {
-        None => {
-            version.body = store_body(body, version.summary.size, version.seal, rows)?;
-            true
-        }
-        Some(part) => {
-            let upload = *missing.upload.get_or_insert(part.upload);
-            let body = store_body(body, part.record.size, part.record.seal, rows)?;
-            if let Some(before) = query::part(rows, upload, part.number)? {
-                discard_body(&before.body, GarbageClass::AtOnce, stamps, rows);
-            }
-            let record = PartRecord { body, ..part.record.clone() };
-            rows.put(keys::part(upload, part.number), &record);
-            version.body = Body::Parts(upload);
-            part.is_last
-        }
-    };
     let row = keys::missing_body(bucket.id, Dot::of(*order));
-    if !is_whole {
+    if !store_piece(take, &mut version, &mut missing.upload, stamps, rows)? {
         rows.put(row, &missing);
         return Ok(());
     }
-    if let Body::Parts(upload) = version.body {
-        let parts = query::parts_of_upload(rows, upload, 0, usize::MAX)?;
-        if parts.iter().map(|(_, part)| part.size).sum::<u64>() != version.summary.size {
-            return Err(Rejection::Malformed(MalformedCommand::ChunkSizes).into());
+    if !is_whole(&version, rows)? {
+        // The search after a rebuild may have taken the first parts. The transfer then begins again.
+        if rows.format_version() >= keeping::FORMAT_VERSION
+            && query::rebuild(rows)?.is_some()
+            && let Some(upload) = missing.upload.take()
+        {
+            discard_upload(upload, stamps, rows);
+            rows.put(row, &missing);
+            return Ok(());
         }
+        return Err(Rejection::Malformed(MalformedCommand::ChunkSizes).into());
     }
     rows.delete(row);
     count_out(bucket.id, &missing, rows)?;
     Slot::open(&bucket, key, rows)?.restate((*order, &version), rows);
     Ok(())
+}
+
+/// Gives `version` a body that has arrived, or adds a part to `upload`. Returns whether nothing more follows.
+pub(crate) fn store_piece(
+    TakeBody { part, body, .. }: &TakeBody,
+    version: &mut VersionRecord,
+    upload: &mut Option<WriteId>,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided<bool> {
+    let Some(part) = part else {
+        version.body = store_body(body, version.summary.size, version.seal, rows)?;
+        return Ok(true);
+    };
+    let upload = *upload.get_or_insert(part.upload);
+    let body = store_body(body, part.record.size, part.record.seal, rows)?;
+    if let Some(before) = query::part(rows, upload, part.number)? {
+        discard_body(&before.body, GarbageClass::AtOnce, stamps, rows);
+    }
+    rows.put(keys::part(upload, part.number), &PartRecord { body, ..part.record.clone() });
+    version.body = Body::Parts(upload);
+    Ok(part.is_last)
+}
+
+/// Whether no part of a version's body is missing.
+pub(crate) fn is_whole(version: &VersionRecord, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    let Body::Parts(upload) = version.body else { return Ok(true) };
+    let parts = query::parts_of_upload(rows, upload, 0, usize::MAX)?;
+    Ok(parts.iter().map(|(_, part)| part.size).sum::<u64>() == version.summary.size)
+}
+
+/// Makes the caller the owner of the parts that have arrived of a version.
+pub(crate) fn take_parts(
+    bucket: BucketId,
+    order: Order,
+    rows: &Overlay<'_>,
+) -> Result<Option<WriteId>, ExecuteError> {
+    let Some(mut missing) = query::missing_body(rows, bucket, order)? else { return Ok(None) };
+    let upload = missing.upload.take();
+    rows.put(keys::missing_body(bucket, Dot::of(order)), &missing);
+    Ok(upload)
 }
 
 /// Forgets that the bytes of a version are missing, because the version is removed.
@@ -123,6 +153,9 @@ pub(crate) fn give_up(
     // A site that is taken for lost may come back with the bytes.
     let is_gone = sites.contains(&order.site) && query::lost_sites(rows)?.is_empty() && !bucket.is_detached();
     if let Some(keeping) = keeping::keeping(rows, bucket.id)?.filter(|_| !bucket.is_detached()) {
+        if is_planted(PlantedBug::LostKeepersFilesRemoved) && keeping.keeper == own {
+            return Ok(losses::remove_version(&bucket, key, (*order, version), stamps, rows)?);
+        }
         let removes = is_gone && keeping.keeper == own;
         if let Some(refusal) = query::refusal_of_write(rows, &bucket, false)?.filter(|_| removes) {
             return Err(refusal.into());

@@ -21,7 +21,7 @@ use crate::reply_type::StoredVersion;
 use crate::shares::{self, ShareSet};
 use crate::site_clock::Stamps;
 use crate::usage::CEILINGS_FORMAT_VERSION;
-use crate::{keeping, operations, query, rename};
+use crate::{cache, keeping, operations, query, rename};
 
 /// Puts a removed version into the trash, with its bytes.
 pub(super) fn keep(
@@ -78,13 +78,16 @@ pub(crate) fn rewrap(bucket: BucketId, place: &TrashPlace, change: &Rewrap, rows
     Ok(())
 }
 
-fn is_needed(
+pub(crate) fn is_needed(
     bucket: BucketId,
     place: &TrashPlace,
     own: SiteId,
     rows: &Overlay<'_>,
 ) -> Result<bool, ExecuteError> {
     let Some(trashed) = query::trashed(rows, bucket, place)?.filter(has_data) else { return Ok(false) };
+    if cache::may_return(bucket, &trashed.version.body, own, rows)? {
+        return Ok(true);
+    }
     if let Some((order, version)) = query::newest_version(rows, bucket, &place.key)?
         && version.body == Body::Elsewhere
         && keeping::is_awaited(rows, own, bucket, order)?

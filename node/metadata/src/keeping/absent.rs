@@ -6,8 +6,9 @@ use bytes::Bytes;
 use mucura_types::{BucketId, SiteId, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::scan::page_without_data;
+use super::scan::page_of_bodies;
 use super::{FORMAT_VERSION, keeping, keys, other_keeper};
+use crate::cache::{SpareSums, spare_sums};
 use crate::codec::{decode, decode_prefix};
 use crate::command::{Execution, NoteForwarded};
 use crate::decide::{Decided, losses, trash};
@@ -40,12 +41,13 @@ pub fn absent(view: &dyn View, bucket: BucketId) -> Found<Usage> {
     Ok(Usage { current: versions.plus(missing), trash, ..Usage::default() })
 }
 
-/// The sum of [`absent`] for the buckets of an owner that have a keeper.
+/// What is [`absent`] or only cached in the buckets of an owner that have a keeper.
 pub(crate) fn absent_of_owner(view: &dyn View, owner: UserId) -> Found<Usage> {
     let mut sum = Usage::default();
     for (_, bucket) in query::buckets_of(view, owner, usize::MAX)? {
         if bucket.replication.is_some() && keeping(view, bucket.id)?.is_some() {
-            sum = sum.plus(absent(view, bucket.id)?);
+            let SpareSums { cached: current, cached_trash: trash, .. } = spare_sums(view, bucket.id)?;
+            sum = sum.plus(absent(view, bucket.id)?).plus(Usage { current, trash, ..Usage::default() });
         }
     }
     Ok(sum)
@@ -136,9 +138,8 @@ pub fn purgeable(
     if !is_keeper(view, own, bucket)? {
         return Ok((Vec::new(), None));
     }
-    let ((versions, next), mut found) =
-        (page_without_data(view, bucket.id, &Bytes::new(), start)?, Vec::new());
-    for (place, size) in versions {
+    let ((versions, next), mut found) = (page_of_bodies(view, bucket.id, &Bytes::new(), start)?, Vec::new());
+    for (place, size, _) in versions.into_iter().filter(|(.., body)| *body == Body::Elsewhere) {
         found.extend(is_unobtainable(view, bucket, &place)?.then_some((place, size)));
     }
     Ok((found, next))

@@ -82,10 +82,10 @@ fn store(
     rows.put(keys::keeping(bucket), &new);
     rows.note_bucket(bucket);
     match old {
-        Some(old) => scan::add(bucket, old.differences(&new, own), rows),
+        Some(old) => scan::add(bucket, old.differences(&new, own), own, rows),
         None => {
             crate::replicas::update_summaries(bucket, rows)?;
-            scan::add(bucket, BTreeSet::from_iter((new.keeper != own).then(Bytes::new)), rows)
+            scan::add(bucket, BTreeSet::from_iter((new.keeper != own).then(Bytes::new)), own, rows)
         }
     }
 }
@@ -219,7 +219,7 @@ pub(crate) fn note_sites(bucket: BucketId, new: &Replication, own: SiteId, rows:
         (taken.keeper, taken.epoch) = (own, old.epoch + 1);
         store(bucket, Some(&old), taken, own, rows)?;
     }
-    scan::add(bucket, [Bytes::new()].into(), rows)
+    scan::add(bucket, [Bytes::new()].into(), own, rows)
 }
 
 /// Merges the state that the site `from` has. Returns whether it differed, so that other sites must hear of the result.

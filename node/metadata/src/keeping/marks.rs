@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use mucura_types::{Order, SiteId, Timestamp};
+use mucura_types::{SiteId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::encode_single_version;
@@ -47,9 +47,20 @@ impl Keeping {
         site == self.keeper || self.is_marked(key)
     }
 
-    /// Whether a site fetches the data of a version. It also wants back what it has written and lost in a rollback.
-    pub(crate) fn wants(&self, site: SiteId, key: &[u8], order: Order) -> bool {
-        order.site == site || self.is_kept_at(site, key)
+    /// Whether a site has had to keep this key without interruption since an earlier state, and so has not dropped its data.
+    pub(crate) fn has_kept_since(&self, earlier: &Self, site: SiteId, key: &[u8]) -> bool {
+        if site == self.keeper && (self.keeper, self.epoch) == (earlier.keeper, earlier.epoch) {
+            return true;
+        }
+        // A mark that was removed and set again has another time.
+        for (prefix, mark) in self.marks.iter().rev().filter(|(prefix, _)| key.starts_with(prefix)) {
+            match mark.is_kept {
+                _ if earlier.marks.get(prefix) != Some(mark) => return false,
+                Some(is_kept) => return is_kept && earlier.is_marked(key),
+                None => {}
+            }
+        }
+        false
     }
 
     /// Whether all sites keep the whole bucket.
@@ -63,7 +74,7 @@ impl Keeping {
     }
 
     /// Identifies this state in reports between sites.
-    pub(super) fn digest(&self) -> [u8; 16] {
+    pub(crate) fn digest(&self) -> [u8; 16] {
         let mut digest = [0; 16];
         blake3::Hasher::new().update(&encode_single_version(self)).finalize_xof().fill(&mut digest);
         digest
@@ -177,6 +188,17 @@ mod tests {
         assert!(after(&[("", true), ("a/", false), ("", true)]).is_whole());
         assert!(!after(&[("", true), ("a/", false)]).is_whole());
         assert!(after(&[]).is_kept_at(LYON, b"a") && !after(&[]).is_kept_at(BEIJING, b"a"));
+    }
+
+    #[test]
+    fn an_earlier_state_counts_only_for_keys_that_have_been_marked_ever_since() {
+        let earlier = after(&[("a/", true)]);
+        let counts = |changes: &[_]| after(changes).has_kept_since(&earlier, BEIJING, b"a/b/x");
+        assert!(counts(&[("a/", true), ("", true), ("b/", true)]));
+        assert!(!counts(&[("a/", true), ("a/", false), ("a/", true)]));
+        assert!(!counts(&[("a/", true), ("a/b/", false), ("a/", true)]));
+        assert!(after(&[]).has_kept_since(&earlier, LYON, b"b"));
+        assert!(!Keeping { epoch: 2, ..after(&[]) }.has_kept_since(&earlier, LYON, b"b"));
     }
 
     #[test]

@@ -52,12 +52,20 @@ pub fn quota_is_full_at(view: &dyn View, own: SiteId, bucket: BucketId, site: Si
 
 /// `None` while this site does not know all that it lacks.
 pub(crate) fn own_report(view: &dyn View, bucket: BucketId, keeping: &Keeping) -> Found<Option<KeptReport>> {
-    if is_scanning(view, bucket)? {
+    if is_scanning(view, bucket)? || query::is_searching(view)? {
         return Ok(None);
     }
     let own = query::site(view)?.map_or(SiteId(0), |own| own.site);
     let is_quota_full = quota_is_full_at(view, own, bucket, own)?;
-    Ok(Some(KeptReport { digest: keeping.digest(), gaps: own_gaps(view, bucket)?, is_quota_full }))
+    let mut gaps = own_gaps(view, bucket)?;
+    // A site that fetches its own upload again has usually dropped it, and not lost it.
+    for dot in gaps.damaged.clone().into_iter().filter(|dot| dot.site == own) {
+        if view.get(&crate::keys::missing_body(bucket, dot))?.is_some() {
+            gaps.damaged.remove(&dot);
+            gaps.missing.insert(dot);
+        }
+    }
+    Ok(Some(KeptReport { digest: keeping.digest(), gaps, is_quota_full }))
 }
 
 /// The buckets for which the site `own` needs a new report of a peer.

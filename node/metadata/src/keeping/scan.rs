@@ -1,4 +1,4 @@
-//! Goes through the versions whose marks have changed, and notes or forgets that their data is to be fetched.
+//! Goes through the versions whose marks have changed, and notes whether their data is to be fetched, or is spare.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -8,12 +8,14 @@ use mucura_types::{BucketId, HybridTime, Order, SiteId};
 use serde::{Deserialize, Serialize};
 
 use super::marks::PREFIX_BYTES_MAX;
-use super::{absent, keeping, keys};
+use super::{absent, keeping, keys, other_keeper};
+use crate::cache::{self, SpareSums, spare_sums};
 use crate::decide::{Decided, missing};
 use crate::keys::{KEEPING_SCAN, all};
 use crate::overlay::Overlay;
 use crate::query::{self, Found, get, records};
 use crate::record::{Body, VersionPlace};
+use crate::rename::BodyOwner;
 use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::sync::conflicts;
@@ -31,6 +33,9 @@ pub(crate) struct Scan {
     next: Option<VersionPlace>,
 }
 
+/// A version with its size and its body.
+type PlacedBody = (VersionPlace, u64, Body);
+
 /// Whether this site may still lack data of a bucket without having noted that.
 pub fn is_scanning(view: &dyn View, bucket: BucketId) -> Found<bool> {
     Ok(view.get(&keys::scan(bucket))?.is_some())
@@ -44,8 +49,26 @@ pub fn scanned_buckets(view: &dyn View, last: Option<BucketId>, max: usize) -> F
     Ok(found.into_iter().map(|(bucket, _)| bucket).collect())
 }
 
-pub(super) fn add(bucket: BucketId, mut prefixes: BTreeSet<Bytes>, rows: &Overlay<'_>) -> Found<()> {
-    if prefixes.is_empty() || absent(rows, bucket)?.total().objects == 0 {
+/// Has the site `own` look at the versions of a key again, if it is meant to keep them.
+pub(crate) fn scan_key(bucket: BucketId, key: &Bytes, own: SiteId, rows: &Overlay<'_>) -> Found<()> {
+    if keeping(rows, bucket)?.is_some_and(|it| it.is_kept_at(own, key)) {
+        schedule(bucket, [key.clone()].into(), rows)?;
+    }
+    Ok(())
+}
+
+pub(super) fn add(bucket: BucketId, prefixes: BTreeSet<Bytes>, own: SiteId, rows: &Overlay<'_>) -> Found<()> {
+    let is_in_order = absent(rows, bucket)?.total().objects == 0
+        && spare_sums(rows, bucket)? == SpareSums::default()
+        && keeping(rows, bucket)?.is_none_or(|it| it.keeper == own || it.is_whole());
+    if is_in_order || query::versions_from(rows, bucket, None, 1)?.is_empty() {
+        return Ok(());
+    }
+    schedule(bucket, prefixes, rows)
+}
+
+fn schedule(bucket: BucketId, mut prefixes: BTreeSet<Bytes>, rows: &Overlay<'_>) -> Found<()> {
+    if prefixes.is_empty() {
         return Ok(());
     }
     prefixes.extend(get::<Scan>(rows, &keys::scan(bucket))?.unwrap_or_default().prefixes);
@@ -57,13 +80,13 @@ pub(super) fn add(bucket: BucketId, mut prefixes: BTreeSet<Bytes>, rows: &Overla
     Ok(())
 }
 
-/// Visits up to a page of the versions with this prefix, and returns those without data and where to go on.
-pub(super) fn page_without_data(
+/// Visits up to a page of the versions with this prefix, and returns those whose data is not inline and where to go on.
+pub(super) fn page_of_bodies(
     view: &dyn View,
     bucket: BucketId,
     prefix: &Bytes,
     start: Option<VersionPlace>,
-) -> Found<(Vec<(VersionPlace, u64)>, Option<VersionPlace>)> {
+) -> Found<(Vec<PlacedBody>, Option<VersionPlace>)> {
     let start =
         start.or_else(|| (!prefix.is_empty()).then(|| VersionPlace { key: prefix.clone(), order: NEWEST }));
     let (mut found, mut next, mut count) = (Vec::new(), None, 0);
@@ -76,7 +99,9 @@ pub(super) fn page_without_data(
             return ControlFlow::Break(());
         }
         count += 1;
-        found.extend((version.body == Body::Elsewhere).then_some((place, version.summary.size)));
+        if !matches!(version.body, Body::Inline(_)) {
+            found.push((place, version.summary.size, version.body.clone()));
+        }
         ControlFlow::Continue(())
     })?;
     Ok((found, next))
@@ -84,19 +109,30 @@ pub(super) fn page_without_data(
 
 pub(crate) fn scan_next(id: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Completion> {
     let mut scan: Scan = get(rows, &keys::scan(id))?.unwrap_or_default();
-    // Without another site nothing can be fetched, and the scan begins again when the bucket gets one. In a detached copy, the
-    // versions are noted so that they are removed.
-    let bucket = query::bucket_by_id(rows, id)?
-        .filter(|it| it.is_detached() || it.replication.as_ref().is_some_and(|it| it.has_peers()));
+    let bucket = query::bucket_by_id(rows, id)?;
     let (Some(bucket), Some(keeping), Some(prefix)) = (bucket, keeping(rows, id)?, scan.prefixes.first())
     else {
         rows.delete(keys::scan(id));
         return Ok(Completion::Done);
     };
-    let (versions, next) = page_without_data(rows, id, prefix, scan.next.take())?;
-    for (VersionPlace { key, order }, size) in versions {
+    let (versions, next) = page_of_bodies(rows, id, prefix, scan.next.take())?;
+    let is_guest = other_keeper(rows, stamps.site(), &bucket)?.is_some();
+    // Without another site nothing can be fetched, and the scan begins again when the bucket gets one. In a detached copy, the
+    // versions are noted so that they are removed.
+    let notes_missing = bucket.is_detached() || bucket.replication.as_ref().is_some_and(|it| it.has_peers());
+    for (place, size, body) in versions {
+        if let Some(body) = body.write() {
+            let spare_at =
+                (is_guest && !keeping.is_marked(&place.key)).then_some((BodyOwner::Version(place), size));
+            cache::reconcile((id, body), spare_at, stamps.timestamp(), rows)?;
+            continue;
+        }
+        if !notes_missing {
+            continue;
+        }
+        let VersionPlace { key, order } = place;
         let is_wanted = bucket.is_detached()
-            || keeping.wants(stamps.site(), &key, order)
+            || keeping.is_kept_at(stamps.site(), &key)
             || conflicts::is_queued(id, order, rows)?;
         let known = query::missing_body(rows, id, order)?;
         // A site that has joined since may have the data of a version that was given up.

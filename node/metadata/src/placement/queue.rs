@@ -44,7 +44,7 @@ pub(crate) fn queue_changed_versions(
         let in_other_table = if row[0] == CURRENT_VERSION { of_others(&row) } else { of_current(&row) };
         let old: Option<VersionRecord> = get(before, &row)?.or(get(before, &in_other_table)?);
         if let (None, Some(_), Some(source)) =
-            (&old, &new.lineage.renamed, write_of(&new).and_then(|it| removed.get(&it)))
+            (&old, &new.lineage.renamed, new.body.write().and_then(|it| removed.get(&it)))
         {
             requeue(source, &row, after)?;
             continue;
@@ -63,13 +63,6 @@ pub(crate) fn queue_changed_versions(
     Ok(())
 }
 
-fn write_of(version: &VersionRecord) -> Option<WriteId> {
-    match version.body {
-        Body::Chunks(write) | Body::Parts(write) => Some(write),
-        Body::Inline(_) | Body::Elsewhere => None,
-    }
-}
-
 /// The keys of the version records that these writes remove, by their bodies.
 fn removed_bodies(
     written: &[(Bytes, Option<Bytes>)],
@@ -77,7 +70,11 @@ fn removed_bodies(
 ) -> Found<BTreeMap<WriteId, Bytes>> {
     let mut found = BTreeMap::new();
     for (row, _) in written.iter().filter(|(_, value)| value.is_none()) {
-        found.extend(get(before, row)?.as_ref().and_then(write_of).map(|write| (write, row.clone())));
+        found.extend(
+            get::<VersionRecord>(before, row)?
+                .and_then(|it| it.body.write())
+                .map(|write| (write, row.clone())),
+        );
     }
     Ok(found)
 }

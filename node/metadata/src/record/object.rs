@@ -56,8 +56,18 @@ pub enum Body {
     Chunks(WriteId),
     /// In the parts of this upload, in order of part number.
     Parts(WriteId),
-    /// At another site, from which they have not come yet.
+    /// At another site.
     Elsewhere,
+}
+
+impl Body {
+    /// The write or the upload that names the data which this site has outside the record.
+    pub const fn write(&self) -> Option<WriteId> {
+        match self {
+            Self::Chunks(write) | Self::Parts(write) => Some(*write),
+            Self::Inline(_) | Self::Elsewhere => None,
+        }
+    }
 }
 
 /// The part of a version's record that listings show. The record begins with it, so that listings need not

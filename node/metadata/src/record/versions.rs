@@ -4,6 +4,7 @@ use mucura_types::PlacementTable;
 
 use super::*;
 use crate::accounts::{EntryCursor, StoredEntry};
+use crate::cache::{self, CacheSize, DailyReads, Fill, SpareCopy, SpareSums};
 use crate::codec::{Record, Version};
 use crate::folders::{EmptiedFolders, FolderCount, FolderRecord, Removal};
 use crate::hold::{Hold, NewTrash};
@@ -103,6 +104,12 @@ records! {
     Scan, "keeping scan": [Version::current(1)];
     Confirmed, "keeping of a peer": [Version::current(1)];
     AbsentSums, "absent sums": [Version::current(1)];
+    SpareCopy, "spare copy": [Version::current(1)];
+    SpareSums, "spare sums": [Version::current(1)];
+    CacheSize, "cache size": [Version::current(1)];
+    DailyReads, "cache reads": [Version::current(1)];
+    Fill, "cache fill": [Version::current(1)];
+    cache::Removal, "watched removal": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
     LastRemoval, "last removal": [Version::current(1)];
     LastRename, "last rename": [Version::current(1)];

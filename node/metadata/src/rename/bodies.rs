@@ -29,9 +29,23 @@ const LOST_OWNERS_MAX: usize = 10_000;
 
 /// Where a version with some data is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum BodyOwner {
+pub enum BodyOwner {
     Version(VersionPlace),
     Trashed(TrashPlace),
+}
+
+impl BodyOwner {
+    pub const fn key(&self) -> &Bytes {
+        match self {
+            Self::Version(VersionPlace { key, .. }) | Self::Trashed(TrashPlace { key, .. }) => key,
+        }
+    }
+
+    pub const fn order(&self) -> Order {
+        match self {
+            Self::Version(VersionPlace { order, .. }) | Self::Trashed(TrashPlace { order, .. }) => *order,
+        }
+    }
 }
 
 fn key_of(bucket: BucketId, (order, version): (Order, &VersionRecord)) -> Vec<u8> {

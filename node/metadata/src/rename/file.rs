@@ -185,6 +185,9 @@ pub(crate) fn rewrapped(
     stamps: &Stamps,
 ) -> Decided<VersionRecord> {
     let mut new = old.clone();
+    if is_planted(PlantedBug::FarVersionRenamed) && old.body == Body::Elsewhere {
+        return Ok(new);
+    }
     match (Obstacle::of(old, stamps.settled()), &mut new.attributes.encryption, wrapped_key) {
         (None, Some(encryption), Some(wrapped_key)) => encryption.wrapped_key.clone_from(wrapped_key),
         (None, None, None) => {}

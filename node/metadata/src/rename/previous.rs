@@ -47,7 +47,7 @@ pub(super) fn unindex_version(bucket: BucketId, version: (Order, &VersionRecord)
     }
 }
 
-pub(super) fn unindex_trashed(
+pub(crate) fn unindex_trashed(
     bucket: BucketId,
     place: &TrashPlace,
     version: &VersionRecord,

@@ -39,7 +39,7 @@ fn version_prefix(bucket: BucketId, Dot { site, sequence }: Dot) -> Vec<u8> {
 }
 
 /// Whether a bucket, or one version in it, has a damaged body.
-pub(super) fn exists(view: &dyn View, bucket: BucketId, body_of: Option<Dot>) -> Found<bool> {
+pub(crate) fn exists(view: &dyn View, bucket: BucketId, body_of: Option<Dot>) -> Found<bool> {
     let prefix = body_of.map_or_else(|| damage_prefix(bucket), |dot| version_prefix(bucket, dot));
     let mut is_found = false;
     each(view, all(&prefix), |_, _| {

@@ -8,6 +8,7 @@ mod convergence;
 mod copies;
 mod cost;
 mod directories;
+mod drops;
 mod folder_records;
 mod folders;
 mod history;

@@ -2,9 +2,9 @@
 
 use mucura_admin_api::calls::one_space::{
     GetOneSpace, KeptBucket, MoveKeeper, MovedKeeper, OneSpace, OneSpaceLink, PurgeLostFiles, PurgedFiles,
-    RestrictBucket, RestrictedBucket, SetOneSpace,
+    RestrictBucket, RestrictedBucket, SetOneSpace, SiteCache,
 };
-use mucura_sites::Consent;
+use mucura_sites::{CacheStatus, Consent};
 use tokio::time::Instant;
 
 use crate::admin::buckets::{place, place_text};
@@ -33,6 +33,7 @@ pub(super) fn describe_bucket(bucket: mucura_sites::KeptBucket) -> KeptBucket {
         is_keeper: bucket.is_keeper,
         marked_folders: bucket.marks as u64,
         stored_bytes: bucket.stored_bytes,
+        cached_bytes: bucket.cached_bytes,
         absent_versions: bucket.absent.objects,
         absent_bytes: bucket.absent.bytes,
     }
@@ -41,9 +42,11 @@ pub(super) fn describe_bucket(bucket: mucura_sites::KeptBucket) -> KeptBucket {
 impl Handler for GetOneSpace {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<OneSpace, AdminError> {
         let Some(sites) = &node.member.sites else {
-            return Ok(OneSpace { links: Vec::new(), buckets: Vec::new() });
+            return Ok(OneSpace { links: Vec::new(), buckets: Vec::new(), cache: None });
         };
+        let CacheStatus { limit_bytes, used_bytes, reads } = sites.cache_status().await?;
         Ok(OneSpace {
+            cache: Some(SiteCache { limit_bytes, used_bytes, hits: reads.hits, misses: reads.misses }),
             links: sites.consents().await?.into_values().map(describe_link).collect(),
             buckets: sites.kept_buckets().await?.into_iter().map(describe_bucket).collect(),
         })

@@ -7,11 +7,11 @@ use axum::response::{IntoResponse as _, Response};
 use http::{StatusCode, header};
 use mucura_consensus::Role;
 use mucura_runtime::Timing;
-use mucura_sites::PeerStatus;
+use mucura_sites::{CacheStatus, PeerStatus};
 use mucura_store::{BackendState, BackendStatus, DriveScrub, DriveServiceState, WorkStatus};
 use mucura_telemetry::{
-    BackendSample, DiskSample, DriveSample, IntegritySample, Metrics, NodeSample, OperationSample,
-    OtherSiteSample, RaftSample, WorkSample,
+    BackendSample, CacheSample, DiskSample, DriveSample, IntegritySample, Metrics, NodeSample,
+    OperationSample, OtherSiteSample, RaftSample, WorkSample,
 };
 use mucura_types::Timestamp;
 
@@ -83,6 +83,7 @@ async fn sample(node: &Node) -> NodeSample {
         scrub_period_s: node.store.scrub_period().await.ok().map(|period| period.as_secs()),
         has_hold: node.store.hold().await.ok().map(|hold| hold.is_some()),
         other_sites: if raft.leads { other_sites(node).await } else { Vec::new() },
+        cache: if raft.leads { cache(node).await } else { None },
         drive_operations: node
             .store
             .drive_timings()
@@ -117,6 +118,12 @@ async fn integrity(node: &Node, now_ms: u64) -> IntegritySample {
         }),
         corrupt_shards: of_drives(&|scrub| scrub.corrupt_shards),
     }
+}
+
+async fn cache(node: &Node) -> Option<CacheSample> {
+    let CacheStatus { limit_bytes, used_bytes, reads } =
+        node.member.sites.as_ref()?.cache_status().await.ok()?;
+    Some(CacheSample { used_bytes, limit_bytes, hits: reads.hits, misses: reads.misses })
 }
 
 /// How far other sites are behind; nothing if that cannot be read.

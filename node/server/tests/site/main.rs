@@ -42,6 +42,7 @@ mod routes;
 mod s3;
 mod self_service;
 mod share_bounds;
+mod site_cache;
 mod status;
 mod switchover;
 mod sync_computers;

@@ -6,24 +6,24 @@ use crate::harness::{Client, Response, Site, User, noise, wait_for};
 use crate::operations::perform;
 use crate::switchover::switch_over;
 
-const HOME: &str = "user-alice";
+pub(crate) const HOME: &str = "user-alice";
 /// Larger than a file that travels with its record, and than a shard that shares its file with others.
-const SIZE: usize = 400_000;
-const FILES: [&str; 3] = ["jobs/a", "jobs/b", "thesis/text"];
+pub(crate) const SIZE: usize = 400_000;
+pub(crate) const FILES: [&str; 3] = ["jobs/a", "jobs/b", "thesis/text"];
 
 /// Alice's account and bucket belong to Lyon. `visitor` is Alice in Beijing.
-struct Space {
-    lyon: Site,
-    beijing: Site,
-    alice: User,
-    visitor: User,
+pub(crate) struct Space {
+    pub(crate) lyon: Site,
+    pub(crate) beijing: Site,
+    pub(crate) alice: User,
+    pub(crate) visitor: User,
 }
 
-fn path(key: &str) -> String {
+pub(crate) fn path(key: &str) -> String {
     format!("/{HOME}/{key}")
 }
 
-fn data(key: &str) -> Vec<u8> {
+pub(crate) fn data(key: &str) -> Vec<u8> {
     noise(key, SIZE)
 }
 
@@ -36,17 +36,17 @@ async fn lists(client: &Client, bucket: &str, keys: &[&str]) -> bool {
     response.status == 200 && response.elements("Key") == keys
 }
 
-async fn wait_for_keys(client: &Client, keys: &[&str]) {
+pub(crate) async fn wait_for_keys(client: &Client, keys: &[&str]) {
     wait_for(&format!("the bucket has {keys:?}"), async || lists(client, HOME, keys).await).await;
 }
 
 /// A far file gives 503 until the sites have connected again.
-async fn wait_for_data(client: &Client, key: &str, content: &str) {
+pub(crate) async fn wait_for_data(client: &Client, key: &str, content: &str) {
     wait_for(&format!("{key} is readable"), async || client.s3("GET", &path(key)).await.status != 503).await;
     assert!(client.get(&path(key)).await == data(content), "{key}");
 }
 
-async fn wait_until_stored(client: &Client, key: &str, sites: &str) {
+pub(crate) async fn wait_until_stored(client: &Client, key: &str, sites: &str) {
     wait_for(&format!("{key} is stored at {sites}"), async || {
         let response = client.s3("HEAD", &path(key)).await;
         response.status == 200 && response.header("x-mucura-stored-at") == sites
@@ -54,12 +54,12 @@ async fn wait_until_stored(client: &Client, key: &str, sites: &str) {
     .await;
 }
 
-async fn status(client: &Client, key: &str) -> Option<String> {
+pub(crate) async fn status(client: &Client, key: &str) -> Option<String> {
     let response = client.s3("HEAD", &path(key)).await;
     Some(response.expect(200).headers.get("x-amz-replication-status")?.to_str().unwrap().to_owned())
 }
 
-async fn keep(user: &User, folder: &str, kept: bool) {
+pub(crate) async fn keep(user: &User, folder: &str, kept: bool) {
     user.call("KeepFolder", json!({ "bucket": HOME, "folder": folder, "kept": kept })).await;
 }
 
@@ -67,7 +67,7 @@ async fn keeping(user: &User) -> Value {
     user.call("GetKeeping", json!({ "bucket": HOME, "folder": "" })).await
 }
 
-async fn state(site: &Site) -> Value {
+pub(crate) async fn state(site: &Site) -> Value {
     let buckets = site.admin("GetOneSpace", json!({})).await["buckets"].clone();
     buckets.as_array().unwrap().iter().find(|it| it["bucket"] == HOME).cloned().unwrap_or_default()
 }
@@ -85,14 +85,16 @@ async fn put_rules(client: &Client, bucket: &str, prefixes: &[&str]) -> Response
 }
 
 impl Space {
-    /// Two linked sites whose operators have not enabled one space.
+    /// Two linked sites whose operators have not enabled one space. They have no cache.
     async fn linked() -> Self {
         let lyon = Site::start().await;
         let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
         lyon.link(&beijing).await;
         tokio::join!(
             lyon.set("replication.young_content_s", 0),
-            beijing.set("replication.young_content_s", 0)
+            beijing.set("replication.young_content_s", 0),
+            lyon.set("replication.cache_bytes", 0),
+            beijing.set("replication.cache_bytes", 0)
         );
         let alice = User::invite(&lyon, "alice").await;
         for key in FILES {
@@ -105,7 +107,7 @@ impl Space {
         Self { lyon, beijing, alice, visitor }
     }
 
-    async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         let space = Self::linked().await;
         tokio::join!(agree(&space.lyon, "beijing"), agree(&space.beijing, "lyon"));
         wait_for_keys(&space.visitor.client, &FILES).await;
@@ -113,7 +115,7 @@ impl Space {
     }
 
     /// Stops Lyon, and drops the clients that hold its node.
-    async fn without_lyon(self) -> (Site, Site, User) {
+    pub(crate) async fn without_lyon(self) -> (Site, Site, User) {
         let Self { mut lyon, beijing, alice, visitor } = self;
         drop(alice);
         lyon.stop_node(0).await;

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use mucura_chunks::NOTE_BYTES_MAX;
-use mucura_metadata::search::{self, KeyState, UploadEnd};
+use mucura_metadata::search::{self, KeyState, ReplicaOf, UploadEnd};
 use mucura_metadata::{Attributes, DecodeError, FIRST_LEVEL, Record, Version, decode, encode, hold};
 use mucura_types::{Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,9 @@ pub(crate) struct BodyNote {
     /// From format version 15, which alone has the next field too.
     pub(crate) key_state: Option<KeyState>,
     pub(crate) part: Option<PartNote>,
+    /// The version of another site whose data this is. It is stored as [`BodyOf::Replica`].
+    #[serde(skip)]
+    pub(crate) replica: Option<Box<ReplicaOf>>,
 }
 
 /// What a part, or a moved copy of one, needs to be assembled with the others.
@@ -46,7 +49,7 @@ pub(crate) mod v1 {
 
     impl From<BodyNote> for super::BodyNote {
         fn from(BodyNote { begun, size, salt, of }: BodyNote) -> Self {
-            Self { begun, size, salt, of, after: None, key_state: None, part: None }
+            Self { salt, ..Self::new(begun, size, of) }
         }
     }
 
@@ -99,11 +102,13 @@ pub(crate) enum BodyOf {
         /// `None` for a part, and for an object of another site.
         attributes: Option<Attributes>,
     },
+    /// The stored form of `OtherSite`, or of `Moved` for this body, together with [`BodyNote::replica`]. From format version 15.
+    Replica(Box<ReplicaOf>, Option<WriteId>),
 }
 
 impl BodyNote {
     pub(crate) fn new(begun: Timestamp, size: Option<u64>, of: BodyOf) -> Self {
-        Self { begun, size, salt: None, of, after: None, key_state: None, part: None }
+        Self { begun, size, salt: None, of, after: None, key_state: None, part: None, replica: None }
     }
 
     /// The attributes with which a body that the metadata lacks becomes an object, or a part of one, again.
@@ -119,6 +124,10 @@ impl BodyNote {
     /// Encodes the note. If that is too long for a header, only what the object cannot be read or kept without stays of its
     /// attributes.
     pub(crate) fn encode(&self) -> Bytes {
+        if let Some(replica) = self.replica.clone() {
+            let moved = if let BodyOf::Moved { body, .. } = self.of { Some(body) } else { None };
+            return Self { of: BodyOf::Replica(replica, moved), replica: None, ..self.clone() }.encode();
+        }
         let format_version = match (self.key_state, self.after) {
             (Some(_), _) => search::FORMAT_VERSION,
             (None, Some(_)) => hold::FORMAT_VERSION,
@@ -140,7 +149,10 @@ impl BodyNote {
     }
 
     pub(crate) fn decode(note: &[u8]) -> Result<Self, DecodeError> {
-        decode(note)
+        let note: Self = decode(note)?;
+        let BodyOf::Replica(replica, moved) = note.of else { return Ok(note) };
+        let of = moved.map_or(BodyOf::OtherSite, |body| BodyOf::Moved { body, attributes: None });
+        Ok(Self { of, replica: Some(replica), ..note })
     }
 }
 
@@ -150,7 +162,7 @@ mod tests {
 
     #[test]
     fn the_additions_of_format_version_15_keep_their_bytes() {
-        mucura_recorded::replay!("store", Postcard: PartNote, KeyState);
+        mucura_recorded::replay!("store", Postcard: PartNote, KeyState, ReplicaOf);
     }
 
     #[test]

@@ -6,10 +6,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, ready};
+use futures_util::stream::{self, StreamExt as _};
 use mucura_metadata::placement::BodyCopy;
 use mucura_metadata::{Body, ExecuteError, VersionRecord, View};
-use mucura_types::Timestamp;
+use mucura_types::{PlantedBug, Timestamp, is_planted};
 use tokio::time::{Instant, timeout_at};
 
 use super::read::{BlobPlace, Extent, stored_extents};
@@ -59,7 +60,7 @@ impl Objects {
         let read = move |view: &dyn View| {
             let topology = cache.of(view)?;
             let rules = Rules { view, topology: &topology, now: Timestamp(0) };
-            recorded_extents(rules, &version)
+            recorded_extents(rules, &version, EXAMINED_PARTS_MAX)
         };
         Ok(match self.metadata.scan(read).await? {
             Some(extents) => {
@@ -67,6 +68,35 @@ impl Objects {
             }
             None => Presence::Lost,
         })
+    }
+
+    /// Whether a write quorum of drives has every chunk of a version, and the back ends have its blobs.
+    pub(crate) async fn has_write_quorum(
+        &self,
+        version: VersionRecord,
+        deadline: Instant,
+    ) -> Result<bool, StoreError> {
+        if is_planted(PlantedBug::ConfirmedByRecord) {
+            return Ok(true);
+        }
+        let cache = self.metadata.topology.clone();
+        let read = move |view: &dyn View| {
+            let topology = cache.of(view)?;
+            recorded_extents(Rules { view, topology: &topology, now: Timestamp(0) }, &version, usize::MAX)
+        };
+        let Some(extents) = self.metadata.scan(read).await? else { return Ok(false) };
+        let probe = |extent| async move {
+            match extent {
+                Extent::Chunk { place, .. } => {
+                    self.probe_chunk(&place, place.layout.profile().write_quorum(), deadline).await
+                }
+                Extent::Blob { place, .. } => self.probe_blob(place, deadline).await,
+                Extent::Inline { .. } => Presence::Present,
+                Extent::Remote { .. } => Presence::Lost,
+            }
+        };
+        let results = stream::iter(extents).map(probe).buffer_unordered(PROBED_CHUNKS_MAX);
+        Ok(results.all(|presence| ready(presence == Presence::Present)).await)
     }
 
     async fn probe_extents(&self, extents: Vec<Extent>, probe: Probe, deadline: Instant) -> Presence {
@@ -86,8 +116,10 @@ impl Objects {
             }
         }
         chunks.sort_by_key(|(on_whole_drives, _)| *on_whole_drives);
-        let probes =
-            chunks.iter().take(PROBED_CHUNKS_MAX).map(|(_, place)| self.probe_chunk(place, deadline));
+        let probes = chunks
+            .iter()
+            .take(PROBED_CHUNKS_MAX)
+            .map(|(_, place)| self.probe_chunk(place, place.layout.profile().data(), deadline));
         let mut results = join_all(probes).await;
         if let Some(place) = first_blob {
             results.push(self.probe_blob(place, deadline).await);
@@ -95,7 +127,7 @@ impl Objects {
         results.into_iter().max().unwrap_or(Presence::Present)
     }
 
-    async fn probe_chunk(&self, place: &ChunkPlace, deadline: Instant) -> Presence {
+    async fn probe_chunk(&self, place: &ChunkPlace, needed: usize, deadline: Instant) -> Presence {
         let probes = (0u8..).zip(place.targets.clone()).map(|(position, target)| async move {
             let Some(target) = target else { return Presence::Lost };
             if !self.chunks.health.readable(target) && self.chunks.health.health(target).is_some() {
@@ -109,7 +141,7 @@ impl Objects {
                 Ok(Err(_)) | Err(_) => Presence::OutOfReach,
             }
         });
-        of_chunk(join_all(probes).await, place.layout.profile().data())
+        of_chunk(join_all(probes).await, needed)
     }
 
     async fn probe_blob(&self, BlobPlace { backend, id, record }: BlobPlace, deadline: Instant) -> Presence {
@@ -125,8 +157,15 @@ impl Objects {
 }
 
 /// Returns `None` if the metadata knows that the data is lost.
-fn recorded_extents(rules: Rules<'_>, version: &VersionRecord) -> Result<Option<Vec<Extent>>, ExecuteError> {
-    let Some((extents, _)) = stored_extents(rules.view, rules.topology, version, EXAMINED_PARTS_MAX)? else {
+fn recorded_extents(
+    rules: Rules<'_>,
+    version: &VersionRecord,
+    parts_max: usize,
+) -> Result<Option<Vec<Extent>>, ExecuteError> {
+    let found = stored_extents(rules.view, rules.topology, version, parts_max)?;
+    let Some((extents, _)) =
+        found.filter(|(_, size)| parts_max < usize::MAX || *size == version.summary.size)
+    else {
         return Ok(None);
     };
     let copies =

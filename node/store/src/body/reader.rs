@@ -1,6 +1,7 @@
 //! Reads the plaintext of object versions, whether they are stored encrypted or not.
 
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
@@ -18,7 +19,7 @@ use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::objects::Objects;
 use crate::objects::object::{ObjectInfo, ObjectStream};
-use crate::objects::replicas::TakenVersion;
+use crate::objects::replicas::{FarRead, TakenVersion};
 
 /// Reads one version of an object. Clones read the same version.
 #[derive(Clone)]
@@ -31,6 +32,8 @@ pub struct ObjectReader {
     remote: Option<(Arc<dyn RemoteBody>, Arc<TakenVersion>)>,
     /// The name under which other sites may have the version, in case the drives cannot be read.
     replica: Option<Arc<TakenVersion>>,
+    /// Whether the cache has counted this request. `None` if it is not to be counted.
+    is_counted: Option<Arc<AtomicBool>>,
     /// Where the search for the parts of the version begins. A client that reads slowly would have all of them looked up again
     /// and again.
     place: Arc<Mutex<PartPlace>>,
@@ -52,7 +55,7 @@ impl Fresh {
         self.store.objects().reader(bucket, key, object, customer)
     }
 
-    /// As [`Fresh::reader`], but what the drives have lost is read from another site.
+    /// As [`Fresh::reader`], but what the drives have lost is read from another site, and the cache learns of the reads.
     pub fn reader_with_replicas(
         &self,
         bucket: &BucketRecord,
@@ -61,10 +64,9 @@ impl Fresh {
         customer: Option<&CustomerKey>,
     ) -> Result<ObjectReader, StoreError> {
         let mut reader = self.reader(bucket.id, key, object, customer)?;
-        if bucket.replication.as_ref().is_some_and(Replication::has_peers)
-            && matches!(Location::of(&object.record.body), Location::Chunks(_) | Location::Parts(_))
-        {
-            reader.replica = Some(taken_version(bucket.id, key, object));
+        if bucket.replication.as_ref().is_some_and(Replication::has_peers) {
+            reader.replica = object.record.body.write().map(|_| taken_version(bucket.id, key, object));
+            reader.is_counted = Some(Arc::default());
         }
         Ok(reader)
     }
@@ -118,6 +120,7 @@ impl Objects {
             data_key,
             remote,
             replica: None,
+            is_counted: None,
             place: Arc::default(),
         })
     }
@@ -129,6 +132,52 @@ impl ObjectReader {
     /// # Errors
     /// `Unavailable`, `Internal`; later the stream may give the same.
     pub fn open(&self, range: Range<u64>) -> BoxFuture<'_, Result<ObjectStream, StoreError>> {
+        let (Some(is_counted), Ok(sites)) = (&self.is_counted, self.objects.remote.other_sites()) else {
+            return self.open_with_replica(range);
+        };
+        let is_first = !is_counted.swap(true, Ordering::Relaxed);
+        let Some((_, version)) = &self.remote else {
+            self.record
+                .body
+                .write()
+                .filter(|_| is_first)
+                .into_iter()
+                .for_each(|body| sites.note_local_read(body));
+            return self.open_with_replica(range);
+        };
+        Box::pin(async move {
+            let read = FarRead {
+                len: range.end.saturating_sub(range.start),
+                size: self.record.summary.size,
+                is_first,
+            };
+            if sites.note_far_read(version, read).await
+                && let Some(local) = self.with_local_data(version).await?
+            {
+                return local.open(range).await;
+            }
+            self.open_with_replica(range).await
+        })
+    }
+
+    /// A reader of the same version, if its data has arrived since this one was made.
+    async fn with_local_data(&self, version: &Arc<TakenVersion>) -> Result<Option<Self>, StoreError> {
+        let TakenVersion { bucket, key, order, .. } = TakenVersion::clone(version);
+        let found = self
+            .objects
+            .metadata
+            .look_up(move |view| metadata::version_at(view, bucket, &key, order))
+            .await?;
+        Ok(found.filter(|it| it.body.write().is_some()).map(|VersionRecord { body, .. }| Self {
+            record: Arc::new(VersionRecord { body, ..VersionRecord::clone(&self.record) }),
+            remote: None,
+            replica: Some(version.clone()),
+            is_counted: Some(Arc::default()),
+            ..self.clone()
+        }))
+    }
+
+    fn open_with_replica(&self, range: Range<u64>) -> BoxFuture<'_, Result<ObjectStream, StoreError>> {
         let Some(version) = &self.replica else { return self.open_first_choice(range) };
         Box::pin(async move {
             match self.open_first_choice(range.clone()).await {

@@ -1,6 +1,7 @@
 //! Writes bodies: small ones into the metadata, others in chunks whose shards go to a write quorum of drives.
 
 use futures_util::future::BoxFuture;
+use mucura_metadata::keeping::keeping;
 use mucura_metadata::search::{self, KeyState};
 use mucura_metadata::{ExecuteError, View, Written, format_version, hold, site_clock};
 use mucura_s3_wire::checksum::BodyHasher;
@@ -30,6 +31,18 @@ impl Objects {
         BodyNote::new(Timestamp(self.metadata.consensus.clock().now_ms()), size, of)
     }
 
+    /// Whether a rebuild needs to find a part, however small it is.
+    async fn must_be_on_drives(&self, label: &Label) -> Result<bool, StoreError> {
+        let bucket = label.bucket;
+        match &label.note.part {
+            None => Ok(label.note.replica.as_ref().is_some_and(|of| of.part.is_some())),
+            // Without the short end of a large file, its other parts are of no use.
+            Some(part) if part.number > 1 => Ok(true),
+            // Unlike a small object, a part does not reach other sites with its record.
+            Some(_) => self.metadata.look_up(move |view| Ok(keeping(view, bucket)?.is_some())).await,
+        }
+    }
+
     /// Stores a body. A small one will be part of the metadata command; others are in chunks, which are
     /// durable when this returns.
     pub(crate) fn write_body<'a>(
@@ -43,9 +56,7 @@ impl Objects {
             self.metadata.room.check()?;
             let plan = body.plan();
             let mut source = Source::new(body, size.most());
-            // Without the short end of a large file, a rebuild could not use its other parts.
-            let is_later_part = label.note.part.as_ref().is_some_and(|part| part.number > 1);
-            let inline_bytes_max = if is_later_part { 0 } else { INLINE_BYTES_MAX };
+            let inline_bytes_max = if self.must_be_on_drives(&label).await? { 0 } else { INLINE_BYTES_MAX };
             if let Some(memory) = read_small(&mut source, size, inline_bytes_max).await? {
                 let mut hashing = BodyHasher::new(plan);
                 hashing.update(&memory);

@@ -15,13 +15,14 @@ use mucura_metadata::hold::{Hold, HoldCause, hold};
 use mucura_metadata::keeping::KeepingRefusal;
 use mucura_metadata::placement::current_copy;
 use mucura_metadata::replicas::{DamagedBody, is_damaged};
+use mucura_metadata::search::{self, ReplicaOf};
 use mucura_metadata::{
-    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, ExecuteError, Lag, Origin,
-    PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
-    TypedCommand, VersionRecord, View, exchange, is_incomplete, keys_ahead, lag, parts_of_upload, peers,
-    recovery, refusal_of_write, replication_document, scope, trashed_at, version_at,
+    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, ExecuteError, FillCache, Lag,
+    Origin, PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
+    TypedCommand, VersionRecord, View, exchange, format_version, is_incomplete, keys_ahead, lag,
+    parts_of_upload, peers, recovery, refusal_of_write, replication_document, scope, trashed_at, version_at,
 };
-use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
+use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId, WriteId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -116,6 +117,23 @@ pub struct TakenVersion {
     pub owner: UserId,
 }
 
+/// One range that a client reads from another site.
+#[derive(Clone, Copy, Debug)]
+pub struct FarRead {
+    pub len: u64,
+    /// The size of the whole version.
+    pub size: u64,
+    /// Whether it is the first range of its request.
+    pub is_first: bool,
+}
+
+/// Why a site fetches the data of a version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    Keep,
+    Cache,
+}
+
 /// What the replication configuration of a bucket asks for.
 #[derive(Clone, Debug, Default)]
 pub struct OwnersSharing {
@@ -145,6 +163,12 @@ pub trait OtherSites: Send + Sync + 'static {
         after: u16,
         start: u64,
     ) -> BoxFuture<'_, Result<(Vec<SentBody>, ObjectStream), StoreError>>;
+
+    /// Tells the cache that a client reads a body which this site has.
+    fn note_local_read(&self, body: WriteId);
+
+    /// Tells the cache that a client reads a version whose data is not here. Returns true if it has arrived in the meantime.
+    fn note_far_read<'a>(&'a self, version: &'a TakenVersion, read: FarRead) -> BoxFuture<'a, bool>;
 
     fn share(&self, wanted: OwnersSharing) -> BoxFuture<'_, Result<(), StoreError>>;
 
@@ -440,18 +464,21 @@ impl Store {
         &'a self,
         version: &'a TakenVersion,
         sent: &'a SentBody,
-        is_last: bool,
+        (is_last, purpose): (bool, Purpose),
         bytes: &'a mut dyn RequestBody,
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
             let TakenVersion { bucket, key, order, owner } = version.clone();
             let size = BodySize::Exact(sent.stored);
-            let note = self.objects().body_note(size, BodyOf::OtherSite);
-            let name = key.clone();
-            let class_of = move |view: &dyn View| {
-                Ok(version_at(view, bucket, &name, order)?.and_then(|version| version.summary.storage_class))
-            };
-            let class = self.objects().placed_class(class_of).await?;
+            let (mut note, name) = (self.objects().body_note(size, BodyOf::OtherSite), key.clone());
+            let read =
+                move |view: &dyn View| Ok((version_at(view, bucket, &name, order)?, format_version(view)?));
+            let (record, format_version) = self.metadata().look_up(read).await?;
+            let record = record.ok_or(Rejection::NoSuchVersion)?;
+            if format_version >= search::FORMAT_VERSION {
+                note.replica = Some(Box::new(ReplicaOf::new((order, &record), sent.part.clone())));
+            }
+            let class = self.objects().placed_class(move |_| Ok(record.summary.storage_class)).await?;
             let label = Label { bucket, owner, key: text(&key)?.to_owned(), note, class };
             let stored = self.objects().write_body(bytes, size, label).await?;
             bytes.check(&stored.digests)?;
@@ -467,7 +494,11 @@ impl Store {
                 let (key, part) = (key.clone(), part.clone());
                 TakeBody { bucket, key, order, part, body }
             };
-            self.objects().commit(stored, &Origin::default(), command).await
+            let (objects, origin) = (self.objects(), Origin::default());
+            match purpose {
+                Purpose::Keep => objects.commit(stored, &origin, command).await,
+                Purpose::Cache => objects.commit(stored, &origin, |body| FillCache(command(body))).await,
+            }
         })
     }
 }

@@ -274,6 +274,13 @@ pub struct DriveHealth {
     pub latency: Option<Duration>,
 }
 
+impl DriveHealth {
+    /// Moves and the cache leave a twentieth of each drive to clients, but no more than 20 GiB.
+    pub(crate) fn has_headroom(&self) -> bool {
+        self.bytes_free >= (self.bytes_total / 20).min(20 << 30)
+    }
+}
+
 /// More about the health of a drive. A list of these follows [`NodeHealth`], where version 0.1.0 ignores it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DriveDetails {

@@ -7,7 +7,7 @@ use mucura_metadata::placement::{
 };
 use mucura_metadata::replicas::{DamagedBody, is_damaged};
 use mucura_metadata::{
-    Body, BucketRecord, ExecuteError, ListedUpload, ListedVersion, Replication, Seal, TrashPlace,
+    Body, BucketRecord, ExecuteError, ListedUpload, ListedVersion, PartRecord, Replication, Seal, TrashPlace,
     VersionRecord, View, all_trash, bucket_by_id, chunk, parts_of_upload, unended_rebuild,
 };
 use mucura_types::{BucketId, ChunkId, Order, Timestamp, WriteId};
@@ -30,7 +30,7 @@ const SMALL_CHUNK_BYTES: u64 = 4 << 20;
 pub(crate) struct StoredPiece {
     pub(crate) body: WriteId,
     pub(crate) copy: BodyCopy,
-    pub(crate) part: Option<u16>,
+    pub(crate) part: Option<(u16, PartRecord)>,
     pub(crate) size: u64,
     pub(crate) md5: [u8; 16],
     pub(crate) seal: Option<Seal>,
@@ -39,6 +39,10 @@ pub(crate) struct StoredPiece {
 }
 
 impl StoredPiece {
+    pub(crate) fn part_number(&self) -> Option<u16> {
+        self.part.as_ref().map(|(number, _)| *number)
+    }
+
     pub(crate) fn stored_bytes(&self) -> u64 {
         self.seal.map_or(self.size, |seal| seal.stored)
     }
@@ -144,7 +148,7 @@ impl Rules<'_> {
         let bodies = match &version.body {
             Body::Parts(upload) => parts_of_upload(self.view, *upload, 0, usize::MAX)?
                 .into_iter()
-                .map(|(number, part)| (part.body, Some(number), part.size, part.md5, part.seal))
+                .map(|(number, it)| (it.body.clone(), Some((number, it.clone())), it.size, it.md5, it.seal))
                 .collect(),
             body => vec![(body.clone(), None, version.summary.size, version.summary.etag.md5, version.seal)],
         };

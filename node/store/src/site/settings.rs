@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use mucura_metadata::placement::DEFAULT_POOL;
 use mucura_metadata::{ChangeSetting, ExecuteError, View, settings};
 use mucura_types::Profile;
-use mucura_types::units::{parse_duration_in, parse_switch};
+use mucura_types::units::{parse_duration_in, parse_size, parse_switch};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -117,6 +117,14 @@ const YOUNG_CONTENT_S: Setting = Setting {
     about: "Seconds after its upload during which another site can delete a file without that counting as a mass deletion.",
 };
 
+pub(crate) const CACHE_BYTES: Setting = Setting {
+    name: "replication.cache_bytes",
+    values: Values::Number { min: 0, max: 1 << 60 },
+    default: 100_000_000_000,
+    about: "The size of the cache for files that only another site keeps, before parity, such as 30TB. With 0, every read of \
+            them goes to that site.",
+};
+
 pub(crate) const MOVE_MIB_PER_S: Setting = Setting {
     name: "move.mib_per_s",
     values: Values::Number { min: 1, max: 100_000 },
@@ -161,7 +169,7 @@ pub const IMPORT_TRANSFERS: Setting = Setting {
 };
 
 /// All settings, in the order in which operators see them.
-pub const SETTINGS: [Setting; 18] = [
+pub const SETTINGS: [Setting; 19] = [
     ENCRYPT_ALL,
     PROFILE,
     GC_GRACE_S,
@@ -174,6 +182,7 @@ pub const SETTINGS: [Setting; 18] = [
     CHANGES_PER_S,
     APPROVE_INCOMING,
     YOUNG_CONTENT_S,
+    CACHE_BYTES,
     MOVE_MIB_PER_S,
     BACKLOG_MIB,
     SCRUB_GIB,
@@ -221,7 +230,10 @@ impl Setting {
             Some((name, "s")) if !name.ends_with("_per") => Some(Duration::from_secs(1)),
             _ => None,
         };
-        let count = unit.and_then(|unit| parse_duration_in::<u64>(text, unit).ok());
+        let count = match unit {
+            Some(unit) => parse_duration_in::<u64>(text, unit).ok(),
+            None => parse_size(text).ok().filter(|_| self.name.ends_with("_bytes")),
+        };
         self.values.parse(&count.map_or_else(|| text.to_owned(), |count| count.to_string())).ok_or_else(wrong)
     }
 }

@@ -2,6 +2,7 @@
 //! the copy, notes where shards have gone since, and brings back objects that are newer than the copy.
 
 mod compare;
+mod dropped;
 mod recovery_order;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -242,6 +243,7 @@ impl ShardFinder {
 
     /// Names the objects whose chunks are still needed and lost, and notes that the search is complete.
     async fn finish(&self, search: &mut Search) -> Result<(), StoreError> {
+        self.forget_dropped(search).await?;
         let mut lost = search.lost.clone();
         let still_lost = move |view: &dyn View| {
             for id in Vec::from_iter(lost.keys().copied()) {

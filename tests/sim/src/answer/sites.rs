@@ -4,11 +4,10 @@ use bytes::Bytes;
 use mucura_metadata::keeping::{KeepingChange, absent};
 use mucura_metadata::usage::Amount;
 use mucura_metadata::{
-    Body, BucketChange, BucketDocument, BucketRecord, ChangeKeeping, ChangeVersion, Completion, ExecuteError,
-    Scope, TrimFeed, VersionChange, VersionId, VersionQuery, missing_body, versions_from,
+    Body, BucketChange, BucketDocument, ChangeKeeping, ChangeVersion, Completion, ExecuteError, Scope,
+    TrimFeed, VersionChange, VersionId, VersionQuery, missing_body, versions_from,
 };
 use mucura_sites::{Sharing, Sites, SitesError};
-use mucura_store::Fresh;
 use mucura_types::Order;
 
 use super::{BUCKET, Handler, TOKEN_LIFE, nothing_done};
@@ -18,7 +17,7 @@ use crate::requests::{Failure, Reply, failure_of};
 const PAGE: usize = 10_000;
 
 impl Handler {
-    fn sites(&self) -> Result<&Sites, Failure> {
+    pub(super) fn sites(&self) -> Result<&Sites, Failure> {
         self.node
             .sites
             .as_ref()
@@ -62,11 +61,6 @@ impl Handler {
         let bucket = self.record(&fresh).await?;
         let text = fresh.document(&bucket, BucketDocument::Tagging).await.map_err(nothing_done)?;
         Ok(Reply::Tagging(text))
-    }
-
-    async fn record(&self, fresh: &Fresh) -> Result<BucketRecord, Failure> {
-        let bucket = fresh.bucket(BUCKET).await.map_err(nothing_done)?;
-        bucket.ok_or_else(|| Failure::Refused("the site does not have the bucket".into()))
     }
 
     pub(super) async fn count_pending(&self) -> Result<Reply, Failure> {

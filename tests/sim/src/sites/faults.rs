@@ -68,6 +68,7 @@ impl LineFault {
 /// The name of a task that operators get in the place of a fault.
 pub(super) fn kind_of_order(order: Order) -> &'static str {
     KINDS[match order {
+        Order::MoveKeeper { .. } => return "keeper moved",
         Order::TakeOver { .. } => 6,
         Order::DropChanges { .. } => 7,
         Order::ShareWithAll => 8,
@@ -119,6 +120,8 @@ pub(super) struct Plan {
     pub(super) weather: Vec<Fault>,
     pub(super) rounds: Vec<Round>,
     pub(super) set_back: Option<SetBack>,
+    /// The site that is rebuilt from an early backup after the last round.
+    pub(super) rebuilt: Option<usize>,
 }
 
 impl Plan {
@@ -197,11 +200,20 @@ pub(super) fn plan(seed: u64, shape: &SitesShape) -> Plan {
             _ => orders,
         },
     };
+    let (mut orders, mut rebuilt) = (orders, None);
+    if shape.has_small_cache {
+        // A keeper whose disks are set back loses the files that only it had.
+        set_back = set_back.filter(|it| it.site != 0);
+        if set_back.is_none() && !shape.grows && choices.below(2) == 0 {
+            orders = [other, choices.below(shape.sites())].map(|to| Order::MoveKeeper { to }).to_vec();
+        }
+        rebuilt = (set_back.is_none() && !has_wrong_clock).then(|| choices.below(shape.sites()));
+    }
     let first = choices.below(ROUNDS);
     for (round, order) in rounds.iter_mut().skip(first).zip(orders) {
         round.order = Some(order);
     }
-    Plan { weather, rounds, set_back }
+    Plan { weather, rounds, set_back, rebuilt }
 }
 
 fn line_fault(choices: &mut Choices, shape: &SitesShape) -> LineFault {

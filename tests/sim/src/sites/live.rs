@@ -61,6 +61,14 @@ impl LinkedSites<'_> {
             if self.orders.take_isolation() {
                 self.set_lines(|_| true);
             }
+            if let Some((site, backup)) = self.orders.take_rebuild() {
+                let node = self.shape.machines_of(site).start;
+                self.world.begin(Fault::Kill { node })?;
+                self.world.end(Fault::Kill { node });
+                let machine = &self.world.machines[node];
+                machine.monitor.set_back();
+                machine.erase_metadata(Some(&backup)).map_err(|error| error.to_string())?;
+            }
         }
         Ok(())
     }

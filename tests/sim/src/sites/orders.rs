@@ -5,6 +5,8 @@ use std::sync::{Arc, Mutex};
 
 use mucura_metadata::Versioning;
 
+use crate::node::Backup;
+
 /// A task for the operators of the sites.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
@@ -12,6 +14,8 @@ pub(super) enum Order {
     TakeOver { by: usize },
     /// Make another site the home of the bucket, once that has everything.
     MoveHome { to: usize },
+    /// Make a site the keeper of the bucket.
+    MoveKeeper { to: usize },
     /// Drop what a site has noted for the others, as if there were too much.
     DropChanges { at: usize },
     /// Let the last site have the bucket, too.
@@ -38,6 +42,7 @@ pub(super) struct Orders(Arc<Mutex<State>>);
 struct State {
     open: VecDeque<Order>,
     wants_isolation: bool,
+    rebuild: Option<(usize, Backup)>,
 }
 
 impl Orders {
@@ -52,6 +57,15 @@ impl Orders {
 
     pub(super) fn finish(&self, order: Order) {
         self.0.lock().unwrap().open.retain(|other| *other != order);
+    }
+
+    /// Has a site lose its metadata, and start from a backup.
+    pub(super) fn rebuild(&self, site: usize, backup: Backup) {
+        self.0.lock().unwrap().rebuild = Some((site, backup));
+    }
+
+    pub(super) fn take_rebuild(&self) -> Option<(usize, Backup)> {
+        self.0.lock().unwrap().rebuild.take()
     }
 
     /// Has all lines between sites cut for good.

@@ -22,6 +22,8 @@ pub(super) struct SitesShape {
     pub(super) grows: bool,
     /// Whether the sites have one space, so that only the first keeps the keys that are not marked.
     pub(super) keeps_by_folder: bool,
+    /// Whether their caches are so small that they keep dropping copies.
+    pub(super) has_small_cache: bool,
     drives: usize,
     snapshot_log_bytes: u64,
 }
@@ -40,9 +42,14 @@ impl SitesShape {
             keeps_versions: choices.below(2) == 0,
             grows: sites == 3 && choices.below(3) == 0,
             keeps_by_folder: Choices::new(seed, "one space").below(3) == 0,
+            has_small_cache: false,
             drives: 1 + choices.below(2),
             snapshot_log_bytes: choices.within(8..64) << 10,
         }
+    }
+
+    pub(super) fn with_small_cache(seed: u64) -> Self {
+        Self { nodes: vec![1; 3], keeps_by_folder: true, has_small_cache: true, ..Self::of(seed) }
     }
 
     pub(super) fn sites(&self) -> usize {

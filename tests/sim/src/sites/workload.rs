@@ -14,7 +14,7 @@ use super::lines::Lines;
 use super::orders::{Order, Orders};
 use super::shape::{SitesShape, site_name};
 use super::verdict::verdict;
-use crate::answer::{BUCKET, RecoveryAsk};
+use crate::answer::{BUCKET, CacheAsk, RecoveryAsk};
 use crate::choices::Choices;
 use crate::client::Client;
 use crate::console::{Console, LOOK};
@@ -25,9 +25,9 @@ use crate::workload::DAYS_FAR;
 /// How long the sites may take for each step of their start, and until all answer alike after the last fault.
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
 /// How long a request may take by which an operator links sites or moves homes.
-const OPERATOR_LIMIT: Duration = Duration::from_secs(25);
+pub(super) const OPERATOR_LIMIT: Duration = Duration::from_secs(25);
 /// The pause after a read of all versions that did not find the same everywhere.
-const REST: Duration = Duration::from_secs(1);
+pub(super) const REST: Duration = Duration::from_secs(1);
 /// The clients of each site.
 const CLIENTS: usize = 2;
 /// Objects that are there before any other site has the bucket.
@@ -48,6 +48,7 @@ pub(super) struct Workload {
     pub(super) collects_all_garbage: bool,
     /// Whether no site is set back. Such a site forgets openings of links, and gets its own writes back from others.
     pub(super) keeps_acknowledged_writes: bool,
+    pub(super) rebuilt: Option<usize>,
 }
 
 impl Workload {
@@ -57,6 +58,9 @@ impl Workload {
         let sites = (0..self.shape.sites()).map(|site| self.shape.machines_of(site)).collect();
         let tenants = Tenants::of(self.seed, &self.console, sites).filter(|_| self.keeps_acknowledged_writes);
         let tenants = Tenants::start(tenants).await?;
+        if self.shape.has_small_cache {
+            self.shrink_caches().await?;
+        }
         self.create_bucket().await?;
         self.event("the sites share the bucket");
         self.ledger.records().homes.insert(0);
@@ -74,6 +78,7 @@ impl Workload {
             })
             .collect();
         let operator = tokio::spawn(self.clone().operate());
+        let backup = self.rebuilt.map(|site| (site, tokio::spawn(self.clone().back_up(site))));
         for client in clients {
             client.await.map_err(|error| format!("a client broke: {error}"))?;
         }
@@ -85,14 +90,22 @@ impl Workload {
             .await?;
         operator.abort();
         tenants.finish().await?.check().await?;
-        let last = self.converge().await?;
+        let mut last = self.converge().await?;
         let wrong = verdict(&self.ledger.records(), &last, &self.lines);
         wrong.into_iter().for_each(|what| self.console.history.wrong(what));
-        for site in (0..self.shape.sites()).filter(|_| self.collects_all_garbage) {
-            if !self.keeps_acknowledged_writes {
-                // A site whose rollback a peer has revealed has a hold.
-                self.console.ask(self.first(site), Ask::Recovery(RecoveryAsk::EndHold)).await.ok();
-            }
+        for site in (0..self.shape.sites()).filter(|_| !self.keeps_acknowledged_writes) {
+            // A site whose rollback a peer has revealed has a hold.
+            self.console.ask(self.first(site), Ask::Recovery(RecoveryAsk::EndHold)).await.ok();
+        }
+        // After a fast clock, the next attempts to drop a copy are as far away as the garbage.
+        if self.shape.keeps_by_folder && self.collects_all_garbage {
+            self.empty_caches().await?;
+        }
+        if let Some((site, backup)) = backup {
+            last = self.rebuild(site, backup.await.map_err(|error| error.to_string())??, &last).await?;
+            self.empty_caches().await?;
+        }
+        for site in (0..self.shape.sites()).filter(|_| self.collects_all_garbage && self.rebuilt.is_none()) {
             self.console.shared.leave(self.console.settle(self.first(site)).await?);
         }
         // Each site must have all bytes itself by now.
@@ -108,10 +121,10 @@ impl Workload {
     /// must not be reported as missing.
     async fn read_kept(&self, last: &[ListedVersion]) -> Result<(), String> {
         let marks = self.marks(0).await?;
-        for (site, listed) in
-            (0..self.shape.sites()).flat_map(|site| last.iter().map(move |listed| (site, listed)))
-        {
-            let is_kept = site == 0 || marks.is_marked(&String::from_utf8_lossy(&listed.key));
+        let mut sites = Vec::from_iter(0..self.shape.sites());
+        sites.sort_by_key(|site| marks.keeper != Some(site_name(*site)));
+        for (site, listed) in sites.iter().flat_map(|site| last.iter().map(move |listed| (*site, listed))) {
+            let is_kept = site == sites[0] || marks.is_marked(&String::from_utf8_lossy(&listed.key));
             match self.read(self.first(site), listed, false).await {
                 Err(why) if is_kept || !why.contains("has not arrived") => return Err(why),
                 // Each of these waits for an unreachable site.
@@ -127,7 +140,7 @@ impl Workload {
 
     async fn read_marked(&self, last: &[ListedVersion], marks: &KeptFolders) -> Result<(), String> {
         for listed in last.iter().filter(|listed| marks.is_marked(&String::from_utf8_lossy(&listed.key))) {
-            for site in 1..self.shape.sites() {
+            for site in 0..self.shape.sites() {
                 self.read(self.first(site), listed, false).await?;
             }
         }
@@ -160,7 +173,7 @@ impl Workload {
     }
 
     /// The node of a site that is asked first.
-    fn first(&self, site: usize) -> usize {
+    pub(super) fn first(&self, site: usize) -> usize {
         self.shape.machines_of(site).start
     }
 
@@ -254,6 +267,7 @@ impl Workload {
         let (site, ask) = match order {
             Order::TakeOver { by } => (by, Ask::TakeOver { of: site_name(0) }),
             Order::MoveHome { to } => (0, Ask::MoveHome { to: site_name(to) }),
+            Order::MoveKeeper { to } => (0, Ask::Cache(CacheAsk::MoveKeeper(site_name(to)))),
             Order::DropChanges { at } => (at, Ask::DropChanges),
             Order::SetVersioning(versioning) => (0, Ask::SetVersioning(versioning)),
             Order::ShareWithAll => return self.share(1..self.shape.sites()).await,
@@ -292,7 +306,7 @@ impl Workload {
     }
 
     /// Waits until all nodes of all sites list the same versions, and each site says that the others have all of its own.
-    async fn converge(&self) -> Result<Vec<ListedVersion>, String> {
+    pub(super) async fn converge(&self) -> Result<Vec<ListedVersion>, String> {
         let began = Instant::now();
         let check = || async {
             let versions = self.compare().await?;

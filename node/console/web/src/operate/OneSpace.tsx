@@ -2,7 +2,7 @@
 
 import type { ReactNode } from "react";
 import { admin } from "../api/calls";
-import type { KeptBucket, OneSpaceLink, PurgedFiles } from "../api/generated";
+import type { KeptBucket, OneSpaceLink, PurgedFiles, SiteCache } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { size } from "../text/format";
 import { ctl } from "../text/shell";
@@ -19,6 +19,20 @@ function LinkState({ link: { enabled_here, enabled_there } }: { link: OneSpaceLi
   if (enabled_here) return <Status tone="busy">{t("Waiting for the other site")}</Status>;
   if (enabled_there) return <Status tone="warn">{t("The other site has enabled it")}</Status>;
   return <Status tone="quiet">{t("Not enabled")}</Status>;
+}
+
+function CacheState({ cache: { used_bytes, limit_bytes, hits, misses } }: { cache: SiteCache }): ReactNode {
+  const reads = hits + misses;
+  return (
+    <p>
+      {t("The cache holds {used} of {limit}.", { used: size(used_bytes), limit: size(limit_bytes) })}{" "}
+      {reads > 0 &&
+        t("Its hit rate is {rate} % of {count, plural, one {# read} other {# reads}} today and yesterday.", {
+          rate: Math.floor((100 * hits) / reads),
+          count: reads,
+        })}
+    </p>
+  );
 }
 
 function consent({ site, enabled_here }: OneSpaceLink): Action {
@@ -50,7 +64,7 @@ function bucketActions({ bucket, is_keeper, absent_versions }: KeptBucket): Arra
       label: t("Choose the keeper"),
       title: bucket,
       call: "MoveKeeper",
-      description: t("That site fetches all data of the bucket. No site removes any."),
+      description: t("That site fetches all data of the bucket. The former keeper then drops what is not marked."),
       fields: [{ name: "to", label: t("Site") }],
       command: (values) => ctl("bucket keeper", bucket, "--to", values("to")),
       run: (values) => admin("MoveKeeper", { bucket, to: values("to") }),
@@ -86,7 +100,7 @@ export function OneSpace(): ReactNode {
   return (
     <Card title={t("One space")}>
       <Loaded query={query}>
-        {({ links, buckets }) => (
+        {({ links, buckets, cache }) => (
           <>
             <Table
               label={t("One space")}
@@ -110,11 +124,13 @@ export function OneSpace(): ReactNode {
                   [t("Keeper"), ({ keeper }) => keeper],
                   [t("Marked folders"), ({ marked_folders }) => marked_folders, "number"],
                   [t("Stored here"), ({ stored_bytes }) => size(stored_bytes), "number"],
+                  [t("Cached"), ({ cached_bytes }) => size(cached_bytes), "number"],
                   [t("Not here"), ({ absent_bytes }) => size(absent_bytes), "number"],
                   [t("Actions"), (it) => <ActionMenu name={it.bucket} actions={bucketActions(it)} />, "actions"],
                 ]}
               />
             )}
+            {buckets.length > 0 && cache && <CacheState cache={cache} />}
           </>
         )}
       </Loaded>

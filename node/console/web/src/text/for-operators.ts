@@ -539,10 +539,15 @@ export const forOperators = {
     "届时 {name} 将使用配额的 {percent, number}%。",
   ],
   "Buckets with a keeper": ["Buckets avec un site dépositaire", "有保管站点的存储桶"],
+  Cached: ["En cache", "已缓存"],
   "Choose the keeper": ["Choisir le site dépositaire", "选择保管站点"],
   "Disable one space": ["Désactiver l’espace unique", "停用统一空间"],
   "Enable one space": ["Activer l’espace unique", "启用统一空间"],
   "Enabled at both sites": ["Activé sur les deux sites", "两个站点均已启用"],
+  "Its hit rate is {rate} % of {count, plural, one {# read} other {# reads}} today and yesterday.": [
+    "Son taux de succès est de {rate} % sur {count, plural, one {# lecture} other {# lectures}} aujourd’hui et hier.",
+    "今天和昨天共 {count, number} 次读取，命中率为 {rate}%。",
+  ],
   Keeper: ["Site dépositaire", "保管站点"],
   "Marked folders": ["Dossiers marqués", "已标记的文件夹"],
   "No further buckets are sent. Those that were sent stay as they are.": [
@@ -555,10 +560,11 @@ export const forOperators = {
   "Purge lost files": ["Purger les fichiers perdus", "清除丢失的文件"],
   "Restrict to this site": ["Limiter à ce site", "限制在本站点"],
   "Stored here": ["Stocké ici", "存于本站"],
-  "That site fetches all data of the bucket. No site removes any.": [
-    "Ce site récupère toutes les données du bucket. Aucun site n’en supprime.",
-    "该站点将获取存储桶的全部数据。任何站点都不会删除数据。",
+  "That site fetches all data of the bucket. The former keeper then drops what is not marked.": [
+    "Ce site récupère toutes les données du bucket. L’ancien site dépositaire libère ensuite ce qui n’est pas marqué.",
+    "该站点将获取存储桶的全部数据。之后，原保管站点会释放未标记的数据。",
   ],
+  "The cache holds {used} of {limit}.": ["Le cache contient {used} sur {limit}.", "缓存已用 {used}，上限为 {limit}。"],
   "The other site gets the names and the files of up to 8 KiB in all buckets of users and groups, and can read the other files. First restrict the buckets that must not leave this site.":
     [
       "L’autre site reçoit les noms et les fichiers jusqu’à 8 Kio de tous les buckets des utilisateurs et des groupes, et peut lire les autres fichiers. Limitez d’abord les buckets qui ne doivent pas quitter ce site.",

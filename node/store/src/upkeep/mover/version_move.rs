@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mucura_metadata::placement::{Destination, MoveKey, is_live};
-use mucura_metadata::search::{KeyState, UploadEnd};
+use mucura_metadata::search::{self, KeyState, ReplicaOf, UploadEnd};
 use mucura_metadata::{
     Attributes, Body, ExecuteError, NoteDamage, Rejection, VersionRecord, View, format_version, hold,
     rebuild, replicas, trashed_at, version_at,
@@ -26,8 +26,6 @@ use crate::site::settings::MOVE_MIB_PER_S;
 
 /// A body from another site goes to the drives first, and the class may change during a move.
 const ROUNDS_MAX: usize = 4;
-/// Moves leave a twentieth of each drive to clients, but no more than this.
-const HEADROOM_BYTES_MAX: u64 = 20 << 30;
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) struct VersionMover {
@@ -160,10 +158,11 @@ impl VersionMover {
             order: item.order,
             owner: version.summary.owner,
         };
-        let (sent, bytes) =
-            sites.read_stored(wanted, piece.part.map_or(0, |number| number.saturating_sub(1)), 0).await?;
+        let (sent, bytes) = sites
+            .read_stored(wanted, piece.part_number().map_or(0, |number| number.saturating_sub(1)), 0)
+            .await?;
         if sent.first().is_none_or(|sent| {
-            sent.stored != size || sent.part.as_ref().map(|(number, _)| *number) != piece.part
+            sent.stored != size || sent.part.as_ref().map(|(number, _)| *number) != piece.part_number()
         }) {
             return Err(StoreError::unavailable("no other site has sent the data that this one has lost"));
         }
@@ -192,7 +191,7 @@ impl VersionMover {
         let is_own = item.order.site == self.objects.metadata.site;
         let mut attributes =
             is_own.then(|| Attributes { storage_class: class.clone(), ..version.attributes.clone() });
-        let part = match (&version.body, piece.part) {
+        let part = match (&version.body, piece.part_number()) {
             (&Body::Parts(upload), Some(number)) => attributes.take().map(|attributes| PartNote {
                 upload,
                 number,
@@ -201,6 +200,9 @@ impl VersionMover {
             }),
             _ => None,
         };
+        let has_notes = self.objects.metadata.topology.last().format_version >= search::FORMAT_VERSION;
+        let replica = (has_notes && !is_own)
+            .then(|| Box::new(ReplicaOf::new((item.order, version), piece.part.clone())));
         let note = BodyNote {
             begun: version.content_written(),
             size: Some(piece.size),
@@ -209,6 +211,7 @@ impl VersionMover {
             after: None,
             key_state: None,
             part,
+            replica,
         };
         let key = String::from_utf8_lossy(&item.key).into_owned();
         Label { bucket: item.bucket, owner: version.summary.owner, key, note, class }
@@ -225,7 +228,7 @@ impl VersionMover {
                 .filter(|target| health.writable(*target))
                 .and_then(|target| health.health(target));
             match report {
-                Some(report) if report.bytes_free >= (report.bytes_total / 20).min(HEADROOM_BYTES_MAX) => {}
+                Some(report) if report.has_headroom() => {}
                 Some(_) => {
                     return Err(StoreError::unavailable(format_args!(
                         "moves to the pool {pool} wait: drive {drive} is nearly full"

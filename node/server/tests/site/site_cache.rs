@@ -1,0 +1,243 @@
+//! A site caches the files that it reads from their keeper, and drops a copy only if the keeper has the data.
+
+use serde_json::{Value, json};
+
+use crate::harness::{Client, Site, noise, wait_for};
+use crate::one_space::{
+    FILES, HOME, SIZE, Space, data, keep, path, state, status, wait_for_data, wait_for_keys,
+    wait_until_stored,
+};
+
+/// Ten files fit, and eviction leaves eight.
+const CACHE_BYTES: usize = 10 * SIZE;
+
+async fn with_cache() -> Space {
+    let space = Space::start().await;
+    let request = json!({ "name": "replication.cache_bytes", "value": "4 MB" });
+    space.beijing.admin("ChangeSetting", request).await;
+    space
+}
+
+async fn cache(site: &Site) -> Value {
+    site.admin("GetOneSpace", json!({})).await["cache"].clone()
+}
+
+/// Waits until a site stores and caches as much as these numbers of files.
+async fn wait_for_files(site: &Site, stored: usize, cached: usize) {
+    wait_for(&format!("{stored} files are stored, and {cached} cached"), async || {
+        let state = state(site).await;
+        state["stored_bytes"] == stored * SIZE && state["cached_bytes"] == cached * SIZE
+    })
+    .await;
+}
+
+/// Uploads two encrypted parts, of which the second is small enough to be stored in the metadata.
+async fn put_in_parts(client: &Client, key: &str) -> Vec<u8> {
+    let begin =
+        client.s3("POST", &format!("{}?uploads", path(key))).header("x-amz-server-side-encryption", "AES256");
+    let upload = format!("{}?uploadId={}", path(key), begin.await.expect(200).elements("UploadId")[0]);
+    let (bytes, mut list) = (noise(key, (5 << 20) + 100), String::new());
+    for (number, part) in (1..).zip(bytes.chunks(5 << 20)) {
+        let response = client.s3("PUT", &format!("{upload}&partNumber={number}")).body(part).await;
+        let etag = response.expect(200).header("etag");
+        list += &format!("<Part><PartNumber>{number}</PartNumber><ETag>{etag}</ETag></Part>");
+    }
+    let complete = format!("<CompleteMultipartUpload>{list}</CompleteMultipartUpload>");
+    client.s3("POST", &upload).body(complete).await.expect(200);
+    bytes
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cached_file_is_readable_without_the_keeper_and_counts_neither_as_safe_nor_for_a_quota() {
+    let space = with_cache().await;
+    let (beijing, there) = (&space.beijing, &space.visitor.client);
+    beijing.set_quota("user", Some("alice"), json!({ "bytes": SIZE * 3 / 2 })).await;
+    let read_range = async |key| {
+        there.s3("GET", &path(key)).header("range", "bytes=5-9").await.expect(206).bytes().to_vec()
+    };
+
+    read_range("thesis/text").await;
+    read_range("jobs/a").await;
+    read_range("jobs/a").await;
+    there.get(&path("jobs/b")).await;
+    wait_for_files(beijing, 0, 2).await;
+
+    assert_eq!(read_range("jobs/a").await, data("jobs/a")[5..10]);
+    wait_for("the reads are counted", async || {
+        cache(beijing).await
+            == json!({ "limit_bytes": CACHE_BYTES, "used_bytes": 2 * SIZE, "hits": 1, "misses": 4 })
+    })
+    .await;
+    wait_until_stored(there, "jobs/b", "lyon").await;
+    let (_lyon, _beijing, visitor) = space.without_lyon().await;
+    let there = &visitor.client;
+    assert!(there.get(&path("jobs/b")).await == data("jobs/b"));
+    assert_eq!(there.s3("HEAD", &path("jobs/b")).await.header("x-mucura-stored-at"), "lyon");
+    there.s3("GET", &path("thesis/text")).await.expect(503);
+    there.put(&path("jobs/new"), data("new")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cache_keeps_its_limit_and_drops_the_oldest_files_also_from_the_trash() {
+    let space = with_cache().await;
+    let Space { beijing, alice, visitor, .. } = &space;
+    let keys = Vec::from_iter((10..60).map(|number| format!("runs/{number}")));
+    for key in &keys {
+        alice.client.put(&path(key), data(key)).await;
+    }
+    alice.client.put(&path("too-large"), noise("large", SIZE + 1)).await;
+    wait_for("the names have arrived", async || {
+        visitor.client.s3("HEAD", &path("too-large")).await.status == 200
+    })
+    .await;
+    visitor.client.get(&path("too-large")).await;
+    visitor.client.get(&path("jobs/a")).await;
+    wait_for_files(beijing, 0, 1).await;
+    visitor.client.delete(&path("jobs/a")).await;
+    wait_for_files(beijing, 0, 1).await;
+
+    for key in &keys {
+        assert!(visitor.client.get(&path(key)).await == data(key));
+        assert!(cache(beijing).await["used_bytes"].as_u64().unwrap() <= CACHE_BYTES as u64);
+    }
+    wait_for("the cache has room again", async || {
+        cache(beijing).await["used_bytes"].as_u64() <= Some(9 * SIZE as u64)
+    })
+    .await;
+
+    beijing.set("replication.cache_bytes", 0).await;
+    beijing.set("storage.gc_grace_s", 0).await;
+    wait_for("the drives are empty", async || beijing.shard_files() == 0).await;
+    assert_eq!(cache(beijing).await["used_bytes"], 0);
+    visitor.restore(HOME, "jobs/a").await.expect(200);
+    assert!(visitor.client.get(&path("jobs/a")).await == data("jobs/a"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_leaves_its_site_when_the_keeper_has_it_and_is_pending_if_it_is_marked_later() {
+    let Space { lyon, beijing, alice, visitor } = &Space::start().await;
+    lyon.pause("site-bytes").await;
+    visitor.client.put(&path("out/a"), data("out/a")).await;
+    keep(alice, "jobs", true).await;
+    wait_for_files(beijing, 3, 0).await;
+
+    // The job has passed the upload by the time that it drops these files.
+    keep(alice, "jobs", false).await;
+    wait_for_files(beijing, 1, 0).await;
+    wait_until_stored(&alice.client, "out/a", "beijing").await;
+    lyon.admin("ResumeWork", json!({ "name": "site-bytes" })).await;
+    wait_for_files(beijing, 0, 0).await;
+    assert!(visitor.client.get(&path("out/a")).await == data("out/a"));
+
+    beijing.pause("site-bytes").await;
+    for key in ["out/a", "jobs/a"] {
+        keep(alice, key.split_once('/').unwrap().0, true).await;
+        assert_eq!(alice.client.s3("HEAD", &path(key)).await.header("x-mucura-stored-at"), "lyon");
+    }
+    assert_eq!(status(&alice.client, "jobs/a").await.unwrap(), "PENDING");
+    beijing.admin("ResumeWork", json!({ "name": "site-bytes" })).await;
+    wait_until_stored(&alice.client, "out/a", "lyon, beijing").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_stays_if_the_keeper_has_lost_its_shards_unnoticed() {
+    let Space { lyon, beijing, alice, visitor } = &Space::start().await;
+    keep(alice, "", true).await;
+    wait_for_files(beijing, 3, 0).await;
+    tokio::join!(lyon.pause("site-repair"), lyon.pause("repair"));
+    lyon.remove_shard_files();
+    alice.client.put(&path("z"), data("z")).await;
+    wait_for_files(beijing, 4, 0).await;
+
+    keep(alice, "", false).await;
+
+    wait_for_files(beijing, 3, 0).await;
+    for key in FILES {
+        assert!(visitor.client.get(&path(key)).await == data(key));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_keeper_drops_what_is_not_marked_after_the_new_one_has_fetched_it() {
+    let Space { lyon, beijing, alice, .. } = &Space::start().await;
+    keep(alice, "thesis", true).await;
+
+    lyon.admin("MoveKeeper", json!({ "bucket": HOME, "to": "beijing" })).await;
+
+    wait_for_files(lyon, 1, 0).await;
+    assert_eq!(state(beijing).await["absent_versions"], 0);
+    assert!(alice.client.get(&path("jobs/a")).await == data("jobs/a"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cache_becomes_kept_data_when_the_keeper_is_lost() {
+    let space = with_cache().await;
+    space.visitor.client.get(&path("jobs/a")).await;
+    space.visitor.client.put(&path("z"), data("z")).await;
+    wait_for_files(&space.beijing, 0, 2).await;
+    let (_lyon, beijing, visitor) = space.without_lyon().await;
+    beijing.set("replication.cache_bytes", 0).await;
+
+    beijing.admin("TakeOverSite", json!({ "site": "lyon", "lost": true, "force": true })).await;
+
+    wait_for_files(&beijing, 2, 0).await;
+    beijing.admin("PurgeLostFiles", json!({ "bucket": HOME, "remove": true })).await;
+    assert_eq!(visitor.client.keys(HOME).await, ["jobs/a", "z"]);
+    assert!(visitor.client.get(&path("jobs/a")).await == data("jobs/a"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rebuilt_keeper_finds_the_uploads_that_their_writer_has_dropped() {
+    let Space { mut lyon, beijing, alice, visitor } = Space::start().await;
+    let backup = lyon.back_up().await;
+    for key in ["out/a", "out/b", "out/c"] {
+        visitor.client.put(&path(key), data(key)).await;
+    }
+    let parts = put_in_parts(&visitor.client, "out/parts").await;
+    alice.client.put_as_part(&path("own"), "a small part").await;
+    wait_for_files(&beijing, 0, 0).await;
+    visitor.client.move_to(&path("out/b"), &path("out/renamed")).await.expect(201);
+    visitor.client.delete(&path("out/c")).await;
+    visitor.restore(HOME, "out/c").await.expect(200);
+    drop(alice);
+
+    lyon.rebuild(&backup).await;
+    let findings = lyon.findings().await;
+
+    let here = lyon.client_like(&visitor.client);
+    assert_eq!(findings.len(), 5, "{findings:?}");
+    assert_eq!(here.get(&path("own")).await, b"a small part");
+    for (key, content) in [("out/a", "out/a"), ("out/renamed", "out/b"), ("out/c", "out/c")] {
+        wait_for_data(&here, key, content).await;
+    }
+    assert!(here.get(&path("out/parts")).await == parts);
+    assert_eq!(state(&lyon).await["absent_versions"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rebuilt_site_does_not_take_the_copies_that_it_has_dropped_for_lost() {
+    let Space { lyon, mut beijing, alice, visitor } = with_cache().await;
+    beijing.set("replication.cache_bytes", 100_000_000).await;
+    let parts = put_in_parts(&alice.client, "parts").await;
+    wait_for_keys(&visitor.client, &["jobs/a", "jobs/b", "parts", "thesis/text"]).await;
+    for key in ["jobs/a", "parts"] {
+        visitor.client.get(&path(key)).await;
+    }
+    wait_for("both are cached", async || state(&beijing).await["cached_bytes"] == SIZE + parts.len()).await;
+    assert!(visitor.client.get(&path("parts")).await == parts);
+    beijing.pause("cache-drop").await;
+    visitor.client.put(&path("z"), data("z")).await;
+    let backup = beijing.back_up().await;
+    beijing.admin("ResumeWork", json!({ "name": "cache-drop" })).await;
+    tokio::join!(beijing.set("replication.cache_bytes", 0), beijing.set("storage.gc_grace_s", 0));
+    wait_for("the drives are empty", async || beijing.shard_files() == 0).await;
+    drop(visitor);
+
+    beijing.rebuild(&backup).await;
+    beijing.findings().await;
+
+    assert_eq!(beijing.admin("GetMetadata", json!({})).await["rebuilt"]["lost_chunks"], 0);
+    wait_for_files(&beijing, 0, 0).await;
+    wait_for_data(&beijing.client_like(&alice.client), "z", "z").await;
+    assert_eq!(state(&lyon).await["absent_versions"], 0);
+}
