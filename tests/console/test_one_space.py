@@ -54,7 +54,7 @@ def test_operators_enable_one_space_choose_keepers_and_purge_lost_files(new_demo
 
     lyon.do("Choose the keeper", {"Site": "beijing"}, on="moved", within=lyon.card("One space"))
     wait_for(lambda: stored(demos[1], "moved")["stored_bytes"] == 100_000, 60, "the keeper has the data")
-    cached = "The cache holds 97.7 KiB of 93.1 GiB."
+    cached = "The cache holds 100 kB of 100 GB."
     expect(lyon.card("One space")).to_contain_text(cached, timeout=60_000)
     lyon.do("Restrict to this site", on="patients", within=lyon.card("One space"))
     expect(beijing.card("One space")).not_to_contain_text("patients")
