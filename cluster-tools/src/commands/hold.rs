@@ -95,8 +95,11 @@ fn show(state: &HoldState) -> String {
 
 async fn plan(hold: &Hold, client: &Client) -> anyhow::Result<String> {
     let mut lines = vec![line(hold)];
-    if hold.causes.iter().any(|cause| cause.event == HoldEvent::Rebuild) {
-        lines.extend(client.call(&GetMetadata {}).await?.rebuilt.as_ref().map(metadata::counts));
+    let has_cause = |event: HoldEvent| hold.causes.iter().any(|cause| cause.event == event);
+    if let Some(search) = client.call(&GetMetadata {}).await?.rebuilt
+        && has_cause(if search.rolled_back { HoldEvent::Rollback } else { HoldEvent::Rebuild })
+    {
+        lines.push(metadata::counts(&search));
     }
     for backend in client.call(&ListBackends {}).await?.backends.iter().filter(|it| it.orphans > 0) {
         let orphans = counted(backend.orphans, "blob");

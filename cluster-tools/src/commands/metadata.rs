@@ -168,11 +168,13 @@ pub(super) fn counts(site: &Rebuilt) -> String {
 
 fn summary(site: &Rebuilt) -> String {
     let lost = time_span(site.begun_ms.saturating_sub(site.copied_ms) / 1000);
-    let mut text = format!(
-        "The site was rebuilt at {} from a copy that ends at {}, {lost} before.\n",
-        iso8601(site.begun_ms),
-        iso8601(site.copied_ms)
-    );
+    let (begun, copied) = (iso8601(site.begun_ms), iso8601(site.copied_ms));
+    let mut text = match site.rolled_back {
+        true => format!("The site was rolled back to an older copy of its metadata at {begun}.\n"),
+        false => {
+            format!("The site was rebuilt at {begun} from a copy that ends at {copied}, {lost} before.\n")
+        }
+    };
     text += &match (site.compared_ms, site.searched_ms) {
         (None, _) => "The drives are still being compared with the copy: see `mucuractl jobs`.\n".to_owned(),
         (Some(_), None) => {

@@ -74,7 +74,7 @@ pub fn hold(view: &dyn View) -> Found<Option<Hold>> {
     let mut hold = stored.unwrap_or_default();
     hold.since = hold.since.max(rebuild.begun);
     hold.last_session = hold.last_session.max(SessionId(rebuild.sessions_from.0.saturating_sub(1)));
-    hold.causes.insert(HoldCause::Rebuild);
+    hold.causes.extend((!rebuild.is_rollback()).then_some(HoldCause::Rebuild));
     Ok(Some(hold))
 }
 

@@ -35,6 +35,7 @@ pub use scan::{is_scanning, scanned_buckets};
 
 use mucura_types::{BucketId, Order, SiteId};
 
+use crate::keys::{KEEPING, all};
 use crate::query::{self, Found, get};
 use crate::record::{BucketRecord, Replication};
 use crate::view::View;
@@ -43,6 +44,11 @@ pub const FORMAT_VERSION: u32 = 15;
 
 pub fn keeping(view: &dyn View, bucket: BucketId) -> Found<Option<Keeping>> {
     get(view, &keys::keeping(bucket))
+}
+
+pub(crate) fn has_any_keeper(view: &dyn View) -> Found<bool> {
+    let first: Vec<((), Keeping)> = query::records(view, all(&[KEEPING]), 1, |_| Some(()))?;
+    Ok(!first.is_empty())
 }
 
 /// The keeper of a bucket, if that is another site than `own` and is still replicating it.

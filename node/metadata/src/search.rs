@@ -10,6 +10,7 @@ mod lost_and_found;
 mod notes;
 mod recover;
 mod replica;
+mod rollback;
 mod uploads;
 
 pub use findings::{Fate, FateGroup, Finding, FindingCounts, count_lost_and_found, finding_counts, findings};
@@ -26,6 +27,7 @@ pub(crate) use notes::{
 pub(crate) use recover::{recover_file, recover_version};
 pub use replica::ReplicaOf;
 pub(crate) use replica::recover_replica;
+pub(crate) use rollback::begin_after_rollback;
 pub(crate) use uploads::note_upload;
 pub use uploads::{FoundUpload, UploadEnd, found_uploads, pending_upload};
 

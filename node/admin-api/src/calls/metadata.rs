@@ -52,6 +52,9 @@ object! {
 object! {
     /// The result of rebuilding a site from a metadata copy.
     pub struct Rebuilt {
+        /// Whether the site was rolled back to a snapshot instead. `copied_ms` is then the earliest possible time of that.
+        #[serde(default)]
+        pub rolled_back: bool,
         /// When the site was rebuilt, in milliseconds since 1970.
         pub begun_ms: u64,
         /// The time of the last change that the copy contained. Later changes are lost, except for objects
@@ -226,6 +229,7 @@ impl Call for GetMetadata {
         };
         let object = |what, key: &str| FoundObject { what, bucket: "runs".to_owned(), key: key.to_owned() };
         let rebuilt = Rebuilt {
+            rolled_back: false,
             begun_ms: now - 3_600_000,
             copied_ms: now - 3_661_000,
             compared_ms: Some(now - 3_100_000),

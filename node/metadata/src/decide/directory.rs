@@ -20,7 +20,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
-use crate::{accounts, changes, keeping, remote_buckets, stewards};
+use crate::{accounts, changes, keeping, remote_buckets, search, stewards};
 
 /// The longest name of a bucket that S3 clients accept.
 const BUCKET_NAME_LEN_MAX: usize = 63;
@@ -199,6 +199,10 @@ fn replace(item: &SentItem, source: &Source, stamps: &mut Stamps, rows: &Overlay
             // Each site passes it on. Its peers then have it before any acknowledgement that leaves out far versions.
             if keeping::take(*bucket, from, sent, stamps.site(), rows)? {
                 changes::announce(item.item(), stamps, rows)?;
+                // The metadata to which this site was rolled back may have had no bucket with a keeper yet.
+                if query::unended_rebuild(rows)?.is_none() {
+                    search::begin_after_rollback(stamps, rows)?;
+                }
             }
             Ok(())
         }

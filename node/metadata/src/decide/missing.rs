@@ -156,6 +156,9 @@ pub(crate) fn give_up(
         if is_planted(PlantedBug::LostKeepersFilesRemoved) && keeping.keeper == own {
             return Ok(losses::remove_version(&bucket, key, (*order, version), stamps, rows)?);
         }
+        if query::is_searching(rows)? {
+            return Err(Rejection::BucketRecovers.into());
+        }
         let removes = is_gone && keeping.keeper == own;
         if let Some(refusal) = query::refusal_of_write(rows, &bucket, false)?.filter(|_| removes) {
             return Err(refusal.into());

@@ -19,9 +19,9 @@ use crate::record::{
     Replication, Scope, ScopeRecord, SentItem, UserRecord,
 };
 use crate::reply::Rejection;
-use crate::search::{Fate, note_removed_again};
+use crate::search::{Fate, begin_after_rollback, note_removed_again};
 use crate::site_clock::Stamps;
-use crate::{changes, shares, stewards};
+use crate::{changes, keeping, shares, stewards};
 
 /// How many changes a site may make in a millisecond, on the average, so that its numbers do not overtake the clock.
 pub(crate) const NUMBERS_PER_MS: u64 = 16;
@@ -86,6 +86,9 @@ fn leave_out(gap: (u64, u64), rows: &Overlay<'_>) -> Result<(), ExecuteError> {
 pub(crate) fn note_set_back(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     if note_lost_changes(seen, stamps, rows)? {
         hold::start(HoldCause::Rollback, stamps, rows)?;
+        if keeping::has_any_keeper(rows)? {
+            begin_after_rollback(stamps, rows)?;
+        }
     }
     Ok(())
 }

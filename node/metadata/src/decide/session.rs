@@ -45,7 +45,7 @@ pub(crate) fn end(id: SessionId, rows: &Overlay<'_>) -> Decided {
 }
 
 /// Removes a session, with the answers that were stored for it.
-pub(super) fn forget(id: SessionId, rows: &Overlay<'_>) -> Result<(), crate::execute::ExecuteError> {
+pub(crate) fn forget(id: SessionId, rows: &Overlay<'_>) -> Result<(), crate::execute::ExecuteError> {
     rows.delete(keys::session(id));
     let mut results = Vec::new();
     let from = keys::result(id, 0);

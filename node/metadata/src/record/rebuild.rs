@@ -6,7 +6,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, DriveId, Order, SessionId, Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// How a site was rebuilt from a copy of its metadata.
+/// How a site was rebuilt from a copy of its metadata, or rolled back to one, and how far it has searched its drives since.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RebuildRecord {
     pub begun: Timestamp,
@@ -30,6 +30,11 @@ pub struct RebuildRecord {
 }
 
 impl RebuildRecord {
+    /// A rebuild reserves numbers for drives, and a rollback does not. After a rollback, `copied` is only a lower bound.
+    pub fn is_rollback(&self) -> bool {
+        self.late_drives.is_empty() && self.last_session == SessionId::default()
+    }
+
     /// Whether the copy may lack what was written in this session.
     pub fn may_lack(&self, session: SessionId) -> bool {
         session < self.sessions_from && (session > self.last_session || self.open_sessions.contains(&session))

@@ -36,6 +36,8 @@ pub enum Doubt {
     NotWritable,
     /// A found file has its name. It may have been renamed during the upload of that file, which no shard shows.
     Overwritten,
+    /// No linked site has its version. A rolled-back site serves clients before it notices, and does not know what they deleted.
+    RolledBack,
 }
 
 /// A free key in the lost-and-found bucket `target` for a file of this bucket and key.
@@ -49,7 +51,7 @@ pub fn lost_and_found_key(
         Doubt::Unverified => "unverified",
         Doubt::Truncated => "truncated",
         Doubt::Overwritten => "overwritten",
-        Doubt::NameTaken | Doubt::NoBucket | Doubt::NotWritable => "complete",
+        Doubt::NameTaken | Doubt::NoBucket | Doubt::NotWritable | Doubt::RolledBack => "complete",
     };
     let bucket = query::bucket_name(view, bucket)?.unwrap_or_else(|| format!("bucket-{bucket}"));
     let mut key = format!("{folder}/{bucket}/{key}");

@@ -71,6 +71,7 @@ fn rebuilt_answer(report: RebuildReport, findings: Vec<NamedFinding>) -> Rebuilt
         FoundObject { what, bucket, key }
     };
     Rebuilt {
+        rolled_back: record.is_rollback(),
         begun_ms: record.begun.0,
         copied_ms: record.copied.0,
         compared_ms: record.compared.map(|at| at.0),
@@ -129,6 +130,9 @@ fn reason(fate: &Fate) -> (&'static str, String) {
             }
             Doubt::Overwritten => {
                 ("overwritten", "a found file has overwritten it, unless it was renamed just before")
+            }
+            Doubt::RolledBack => {
+                ("rolled-back", "it was written after the snapshot, and no linked site has it")
             }
             Doubt::NoBucket => return reason(&Fate::NoBucket),
             Doubt::NotWritable => ("not-writable", "its bucket is detached, or lacks Object Lock"),

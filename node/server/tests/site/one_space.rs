@@ -27,7 +27,7 @@ pub(crate) fn data(key: &str) -> Vec<u8> {
     noise(key, SIZE)
 }
 
-async fn agree(site: &Site, other: &str) {
+pub(crate) async fn agree(site: &Site, other: &str) {
     site.admin("SetOneSpace", json!({ "site": other, "enabled": true })).await;
 }
 
@@ -86,7 +86,7 @@ async fn put_rules(client: &Client, bucket: &str, prefixes: &[&str]) -> Response
 
 impl Space {
     /// Two linked sites whose operators have not enabled one space. They have no cache.
-    async fn linked() -> Self {
+    pub(crate) async fn linked() -> Self {
         let lyon = Site::start().await;
         let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
         lyon.link(&beijing).await;

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::harness::{Client, Site, noise, wait_for};
 use crate::one_space::{
-    FILES, HOME, SIZE, Space, data, keep, path, state, status, wait_for_data, wait_for_keys,
+    FILES, HOME, SIZE, Space, agree, data, keep, path, state, status, wait_for_data, wait_for_keys,
     wait_until_stored,
 };
 
@@ -100,7 +100,7 @@ async fn the_cache_keeps_its_limit_and_drops_the_oldest_files_also_from_the_tras
         assert!(visitor.client.get(&path(key)).await == data(key));
         assert!(cache(beijing).await["used_bytes"].as_u64().unwrap() <= CACHE_BYTES as u64);
     }
-    wait_for("the cache has room again", async || {
+    wait_for("the cache has free space again", async || {
         cache(beijing).await["used_bytes"].as_u64() <= Some(9 * SIZE as u64)
     })
     .await;
@@ -240,4 +240,68 @@ async fn a_rebuilt_site_does_not_take_the_copies_that_it_has_dropped_for_lost() 
     wait_for_files(&beijing, 0, 0).await;
     wait_for_data(&beijing.client_like(&alice.client), "z", "z").await;
     assert_eq!(state(&lyon).await["absent_versions"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_keeper_whose_metadata_is_rolled_back_searches_its_drives_before_it_gives_up_a_file() {
+    for snapshot_knows_the_keeper in [true, false] {
+        let space = if snapshot_knows_the_keeper { Space::start().await } else { Space::linked().await };
+        let Space { mut lyon, beijing, alice, visitor } = space;
+        drop(alice);
+        lyon.root().create_bucket("local").await;
+        let snapshot = lyon.take_snapshot().await;
+        tokio::join!(agree(&lyon, "beijing"), agree(&beijing, "lyon"));
+        wait_for_keys(&visitor.client, &FILES).await;
+        let here = lyon.client_like(&visitor.client);
+        here.put(&path("own"), data("own")).await;
+        here.move_to(&path("own"), &path("renamed")).await.expect(201);
+        let parts = put_in_parts(&here, "parts").await;
+        lyon.root().put("/local/unsent", data("unsent")).await;
+        visitor.client.put(&path("visit"), data("visit")).await;
+        let keys = ["jobs/a", "jobs/b", "parts", "renamed", "thesis/text", "visit"];
+        wait_for_keys(&visitor.client, &keys).await;
+        wait_for_files(&beijing, 0, 0).await;
+        drop(here);
+
+        lyon.roll_back_metadata(&snapshot).await;
+
+        let here = lyon.client_like(&visitor.client);
+        wait_for_keys(&here, &keys).await;
+        wait_for_data(&here, "renamed", "own").await;
+        let mut findings = lyon.findings().await;
+        findings.sort();
+        let completed = |key| format!("{key}: recovered completed");
+        let unsent = "unsent: lost-and-found rolled-back".to_owned();
+        assert_eq!(findings, [completed("parts"), completed("renamed"), unsent, completed("visit")]);
+        assert_eq!(lyon.hold().await["causes"], json!([{ "event": "rollback", "backend": null }]));
+        assert_eq!(lyon.admin("GetMetadata", json!({})).await["rebuilt"]["rolled_back"], true);
+        lyon.end_hold().await;
+        lyon.root().s3("GET", "/local/unsent").await.expect(404);
+        wait_for_data(&visitor.client, "visit", "visit").await;
+        assert!(visitor.client.get(&path("parts")).await == parts);
+        assert_eq!(lyon.admin("ListLosses", json!({})).await["objects"], json!([]));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_site_whose_metadata_is_rolled_back_does_not_count_on_the_copies_that_it_has_dropped() {
+    let Space { lyon, mut beijing, alice, visitor } = Space::start().await;
+    beijing.pause("cache-drop").await;
+    visitor.client.put(&path("out/a"), data("out/a")).await;
+    wait_for("the keeper has it", async || state(&lyon).await["stored_bytes"] == 4 * SIZE).await;
+    drop(visitor);
+    let snapshot = beijing.take_snapshot().await;
+    beijing.admin("ResumeWork", json!({ "name": "cache-drop" })).await;
+    beijing.set("storage.gc_grace_s", 0).await;
+    // Lyon reveals the rollback by this change.
+    beijing.client_like(&alice.client).put(&path("small"), "").await;
+    wait_for_keys(&alice.client, &["jobs/a", "jobs/b", "out/a", "small", "thesis/text"]).await;
+    wait_for("the drives are empty", async || beijing.shard_files() == 0).await;
+
+    beijing.roll_back_metadata(&snapshot).await;
+
+    wait_for_files(&beijing, 0, 0).await;
+    keep(&alice, "out", true).await;
+    wait_until_stored(&alice.client, "out/a", "lyon, beijing").await;
+    assert!(beijing.shard_files() > 0);
 }

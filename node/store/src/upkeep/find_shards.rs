@@ -1,4 +1,4 @@
-//! Background work of the leader of a site that was rebuilt from a copy of its metadata. It compares what all drives hold with
+//! Background work of the leader of a site that was rebuilt from a copy of its metadata, or rolled back. It compares all drives with
 //! the copy, notes where shards have gone since, and brings back objects that are newer than the copy.
 
 mod compare;
@@ -13,9 +13,9 @@ use mucura_metadata::search::{FORMAT_VERSION, has_obsolete_notes};
 use mucura_metadata::{
     Completion, ForgetSearchNotes, FoundObject, FoundPlaces, FoundShards, FoundWhat, NewPlaces, PlaceShards,
     RebuildRecord, Record, SearchStage, Version, View, bucket, chunk, format_version, garbage_of_write,
-    recovery, unended_rebuild,
+    peers, recovery, unended_rebuild,
 };
-use mucura_types::{BackendId, ChunkId, DriveId, WriteId};
+use mucura_types::{BackendId, ChunkId, DriveId, SessionId, WriteId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -77,6 +77,7 @@ impl Sources {
 /// One comparison of all drives with the metadata.
 struct Search {
     sources: Sources,
+    sessions_from: SessionId,
     /// Drives that are being emptied and did not answer.
     left_out: BTreeSet<DriveId>,
     stage: Stage,
@@ -138,6 +139,7 @@ impl FindShards {
         self.is_requested = false;
         Ok(Search {
             sources,
+            sessions_from: record.sessions_from,
             left_out,
             stage: Stage::Compares,
             after: None,
@@ -176,7 +178,10 @@ impl Work for FindShards {
         let Some(state) = state else {
             let has_more = metadata.read(has_obsolete_notes).await?
                 && self.finder.forget_notes().await? == Completion::More;
-            return Ok(if has_more { Next::now() } else { Next::Finished });
+            // A linked site may still reveal a rollback.
+            let idle =
+                if metadata.read(peers).await?.is_empty() { Next::Finished } else { Next::after(LOOK) };
+            return Ok(if has_more { Next::now() } else { idle });
         };
         self.is_requested |= run.is_requested();
         if format_version < FORMAT_VERSION {
@@ -194,8 +199,10 @@ impl Work for FindShards {
         let (silent, absent): (BTreeSet<DriveId>, BTreeSet<DriveId>) =
             silent.map(|target| target.drive).partition(leaves);
         let sources = Sources::of(&topology, &silent);
-        self.search
-            .take_if(|search| search.sources != sources || search.stage == Stage::Done || self.is_requested);
+        // A rollback adds sessions to those whose data is searched for.
+        let is_outdated =
+            |search: &Search| (search.sources, search.sessions_from) != (sources, state.sessions_from);
+        self.search.take_if(|search| is_outdated(search) || search.stage == Stage::Done || self.is_requested);
         if let Some(searched) = state.searched.filter(|_| self.search.is_none() && !self.is_requested)
             && metadata.noted_or_anew(Self::KIND.name).await? == Some(sources)
         {

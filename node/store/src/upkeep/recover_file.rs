@@ -6,7 +6,7 @@ use mucura_metadata::search::{Doubt, date_above_recovered, lost_and_found_key, v
 use mucura_metadata::{
     Attributes, Checksum, ETag, Encryption, ExecuteError, FoundData, KeyClaim, OpenLostAndFound,
     OverwrittenFile, RecoverFile, Rejection, VersionRecord, VersionSummary, View, chunks_of_write,
-    current_version, missing_bodies, version_at,
+    current_version, missing_bodies, unended_rebuild, version_at,
 };
 use mucura_types::{Adler32, BucketId, Order, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -91,11 +91,13 @@ fn current_with_data(
 impl ShardFinder {
     pub(super) async fn store_file(&self, file: FoundFile) -> Result<(), StoreError> {
         let (own, found) = (self.metadata.site, file.clone());
+        let is_rollback = self.metadata.read(unended_rebuild).await?.is_some_and(|it| it.is_rollback());
         let result = match self.metadata.scan(move |view| found.name_at_other_site(view, own)).await? {
-            None if file.doubt.is_none() => self.claim_name(&file).await,
+            None if file.doubt.is_none() && !is_rollback => self.claim_name(&file).await,
             name => self.propose(&file, name.unwrap_or_else(|| file.name()), KeyClaim::SameData).await,
         };
         let obstacle = match result {
+            Err(StoreError::Rejected(Rejection::PreconditionFailed)) if is_rollback => Doubt::RolledBack,
             Err(StoreError::Rejected(Rejection::PreconditionFailed | Rejection::NotRenamable)) => {
                 Doubt::NameTaken
             }

@@ -25,6 +25,7 @@ use crate::shards::{DriveAudit, Keeper, ShardRef};
 use crate::site::metadata::SiteMetadata;
 use crate::upkeep::pace::Throttle;
 use crate::upkeep::repair::claims::Claims;
+use crate::upkeep::repair::leftovers::NodeStart;
 use crate::upkeep::repair::moves::FoundMoves;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
@@ -54,6 +55,7 @@ pub(crate) struct Repairer {
     /// The longest time between two audits of a drive.
     audit_period: Duration,
     claims: Claims,
+    start: NodeStart,
 }
 
 impl Repairer {
@@ -65,6 +67,7 @@ impl Repairer {
     ) -> Self {
         Self {
             metadata: chunks.metadata.clone(),
+            start: NodeStart::now(&chunks.metadata),
             chunks,
             keeper,
             throttle,
@@ -106,6 +109,7 @@ enum Ended {
 struct SiteState {
     sessions: BTreeSet<SessionId>,
     is_held: bool,
+    may_be_rolled_back: bool,
     epoch: u64,
 }
 
@@ -193,9 +197,11 @@ impl RepairDrives {
     /// Marks the drives whose audit has become due.
     async fn schedule_audits(&mut self) {
         let (repairer, topology) = (&self.repairer, self.repairer.metadata.topology.clone());
+        let start = repairer.start;
         let read = move |view: &dyn View| {
+            let may_be_rolled_back = start.may_be_rolled_back(view)?;
             let (sessions, is_held) = (sessions(view)?.into_keys().collect(), hold(view)?.is_some());
-            Ok(SiteState { sessions, is_held, epoch: topology.of(view)?.epoch })
+            Ok(SiteState { sessions, is_held, may_be_rolled_back, epoch: topology.of(view)?.epoch })
         };
         let Ok(now) = repairer.metadata.read(read).await else { return };
         let before = self.site.as_ref();
@@ -242,7 +248,7 @@ impl RepairDrives {
             {
                 let ended: Vec<_> = repairer
                     .with_audit(drive, |audit| audit.sessions.difference(&site.sessions).copied().collect());
-                if !ended.is_empty() {
+                if !ended.is_empty() && !site.may_be_rolled_back {
                     let (repairer, own, _) = uses();
                     tasks.start(drive, Activity::CheckSessions, async move {
                         repairer.check_sessions(&own, ended).await

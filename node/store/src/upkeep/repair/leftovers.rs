@@ -1,18 +1,46 @@
 //! Removes the shards of a drive that the metadata does not place there.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use mucura_chunks::{ChunkError, Drive, ShardName};
 use mucura_metadata::hold::hold;
-use mucura_metadata::{ExecuteError, View, chunk, session};
-use mucura_types::{ChunkId, DriveId, PlantedBug, SessionId, WriteId, is_planted};
+use mucura_metadata::{ExecuteError, View, chunk, exchange, peers, session};
+use mucura_types::{ChunkId, DriveId, PlantedBug, SessionId, Timestamp, WriteId, is_planted};
 use tokio::time::{Instant, sleep};
 
 use super::{READ_TIMEOUT, Repaired, Repairer};
 use crate::error::StoreError;
 use crate::shards::ShardRef;
 use crate::site::chunk_records::{PAGE, expected_on};
+use crate::site::metadata::SiteMetadata;
 use crate::site::topology::Topology;
+
+/// An unreachable site delays the removal of leftovers by at most this long after a start.
+const PEER_WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
+
+/// When this node started. It may have started from old metadata, to which its newer shards look like leftovers.
+#[derive(Clone, Copy)]
+pub(super) struct NodeStart {
+    at: Timestamp,
+    wait_ends: Instant,
+}
+
+impl NodeStart {
+    pub(super) fn now(metadata: &SiteMetadata) -> Self {
+        Self { at: Timestamp(metadata.consensus.clock().now_ms()), wait_ends: Instant::now() + PEER_WAIT_MAX }
+    }
+
+    /// Whether a linked site may still reveal a rollback, which starts a hold.
+    pub(super) fn may_be_rolled_back(self, view: &dyn View) -> Result<bool, ExecuteError> {
+        for peer in peers(view)?.into_keys().filter(|_| Instant::now() < self.wait_ends) {
+            if exchange(view, peer)?.in_step < self.at {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
 
 impl Repairer {
     /// Removes what ended sessions have written to a drive and not committed. The shards of a session have consecutive
@@ -53,10 +81,16 @@ impl Repairer {
             let mut page = drive.list(after, PAGE).await.map_err(StoreError::unavailable)?;
             page.shards.retain(is_meant);
             self.metadata.consensus.linearize(READ_TIMEOUT).await.map_err(StoreError::unavailable)?;
-            let topology = self.metadata.topology.clone();
-            let sort = move |view: &dyn View| find_leftovers(view, &*topology.of(view)?, id, page.shards);
-            let (leftovers, open_sessions) = self.metadata.scan(sort).await?;
-            self.with_audit(drive, |audit| audit.sessions.extend(open_sessions));
+            let (topology, start) = (self.metadata.topology.clone(), self.start);
+            let sort = move |view: &dyn View| {
+                let (mut leftovers, mut later) = find_leftovers(view, &*topology.of(view)?, id, page.shards)?;
+                if start.may_be_rolled_back(view)? {
+                    later.extend(leftovers.drain(..).map(|shard| shard.chunk.write.session));
+                }
+                Ok((leftovers, later))
+            };
+            let (leftovers, later) = self.metadata.scan(sort).await?;
+            self.with_audit(drive, |audit| audit.sessions.extend(later));
             removed += self.remove_unless_wanted(drive, leftovers).await?;
             after = page.next.filter(is_meant);
             if after.is_none() {

@@ -157,6 +157,18 @@ impl Site {
         }
         self.start_with_drives().await;
     }
+
+    /// Runs the node from the metadata of a snapshot, and its drives as they are now.
+    pub(crate) async fn roll_back_metadata(&mut self, snapshot: &Path) {
+        self.stop_node(0).await;
+        for drive in ["drive1", "drive2"] {
+            fs::remove_dir_all(snapshot.join(drive)).unwrap();
+            fs::rename(self.node_dir().join(drive), snapshot.join(drive)).unwrap();
+        }
+        fs::rename(self.node_dir(), self.new_dir()).unwrap();
+        fs::rename(snapshot, self.node_dir()).unwrap();
+        self.start_with_drives().await;
+    }
 }
 
 fn is_segment(file: &Path) -> bool {
