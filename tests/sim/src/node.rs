@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use mucura_member::{
     Papers, SiteCopy, join,
 };
 use mucura_metadata::{LEVEL, Software};
-use mucura_runtime::{Clock, Disk, Runtime, SimDisk, Simulated};
+use mucura_runtime::{Clock, Disk, Runtime, SimDisk, Simulated, read_file, replace_file};
 use mucura_store::{SiteSettings, Store, StoreConfig};
 use mucura_types::{NodeId, SiteId};
 
@@ -43,6 +44,7 @@ pub(crate) const MESH_PORT: u16 = 7700;
 const SITES_PORT: u16 = 7701;
 /// The directory of the node, on every machine.
 const NODE_DIR: &str = "/node";
+const SNAPSHOT_DIR: &str = "/snapshot";
 /// Where the files are from which a machine rebuilds its site.
 const KEPT_DIR: &str = "/kept";
 const BACKUP_DIR: &str = "/kept/backup";
@@ -154,6 +156,16 @@ impl Machine {
         }
     }
 
+    /// Has the node report an earlier format version. It reports what the result holds at each start.
+    pub(crate) fn report_format(&mut self, version: u32) -> Arc<AtomicU32> {
+        let reported = Arc::new(AtomicU32::new(version));
+        let at_start = reported.clone();
+        self.record.software.level = version;
+        self.configure =
+            Some(Arc::new(move |config| config.own.software.level = at_start.load(Ordering::Relaxed)));
+        reported
+    }
+
     fn drives(&self) -> Vec<PathBuf> {
         let mut drives: Vec<PathBuf> = (0..self.shape.drives).map(drive_dir).collect();
         drives.extend(self.added.lock().unwrap().iter().cloned());
@@ -204,6 +216,18 @@ impl Machine {
             disk.create_dir_all(BACKUP_DIR.as_ref())?;
             dir.write(disk, &Path::new(BACKUP_DIR).join(name), bytes)?;
         }
+        Ok(disk.sync_dir("/".as_ref())?)
+    }
+
+    pub(crate) fn snapshot_node_dir(&self) -> Result<(), Box<dyn std::error::Error>> {
+        copy_dir(&*self.runtime.disk, NODE_DIR.as_ref(), SNAPSHOT_DIR.as_ref())?;
+        Ok(self.runtime.disk.sync_dir("/".as_ref())?)
+    }
+
+    pub(crate) fn roll_back_node_dir(&self) -> Result<(), Box<dyn std::error::Error>> {
+        let disk = &*self.runtime.disk;
+        disk.remove_dir_all(NODE_DIR.as_ref())?;
+        disk.rename(SNAPSHOT_DIR.as_ref(), NODE_DIR.as_ref())?;
         Ok(disk.sync_dir("/".as_ref())?)
     }
 
@@ -350,4 +374,16 @@ pub(crate) fn record(node: usize, addr: std::net::IpAddr) -> KnownNode {
 /// The same for a node that other sites can reach, too.
 pub(crate) fn record_for_others(node: usize, addr: std::net::IpAddr) -> KnownNode {
     KnownNode { sites: SocketAddr::new(addr, SITES_PORT).to_string(), ..record(node, addr) }
+}
+
+fn copy_dir(disk: &dyn Disk, from: &Path, to: &Path) -> std::io::Result<()> {
+    disk.create_dir_all(to)?;
+    for entry in disk.list(from)? {
+        let (from, to) = (from.join(&entry.name), to.join(&entry.name));
+        match entry.is_dir {
+            true => copy_dir(disk, &from, &to)?,
+            false => replace_file(disk, &to, &read_file(disk, &from, usize::MAX)?)?,
+        }
+    }
+    disk.sync_dir(to)
 }

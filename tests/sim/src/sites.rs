@@ -14,9 +14,11 @@ mod upload;
 mod verdict;
 mod workload;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_member::{Papers, new_site};
+use mucura_metadata::keeping;
 
 use crate::choices::Choices;
 use crate::console::Console;
@@ -59,6 +61,10 @@ pub(crate) fn simulate(seed: u64, has_small_cache: bool, trace: &Trace, coverage
             machines.push(machine);
         }
     }
+    let last_sites_format = match machines.last_mut().filter(|_| shape.has_older_peer) {
+        Some(machine) => machine.report_format(keeping::FORMAT_VERSION - 1),
+        None => Arc::default(),
+    };
     let shared = SharedState::new(machines.len(), machines[0].monitor.clone());
     for machine in &machines {
         add_host(&mut sim, machine, founding_papers(machine, &shape), &shared, &history);
@@ -80,7 +86,7 @@ pub(crate) fn simulate(seed: u64, has_small_cache: bool, trace: &Trace, coverage
     sim.client("clients", async move { workload.run().await.map_err(Into::into) });
     let choices = Choices::new(seed, "damage");
     let world = World { sim, machines, shared, history: history.clone(), choices, snapshot: None };
-    let mut sites = LinkedSites { world, shape, lines, orders, ledger };
+    let mut sites = LinkedSites { world, shape, lines, orders, ledger, last_sites_format };
     sites.set_latency(sites.shape.latency);
     match sites.live(&plan) {
         Ok(()) if plan.has_fast_clock() || plan.rebuilt.is_some() => {}

@@ -37,11 +37,7 @@ impl Upgrade {
             return None;
         }
         let from = u32::try_from(choices.within(oldest.into()..LEVEL.into())).unwrap();
-        let reported = Arc::new(AtomicU32::new(from));
-        let at_start = reported.clone();
-        machines[FOUNDER].record.software.level = from;
-        machines[FOUNDER].configure =
-            Some(Arc::new(move |config| config.own.software.level = at_start.load(Ordering::Relaxed)));
+        let reported = machines[FOUNDER].report_format(from);
         Some(Self {
             from,
             fault: faults[choices.below(faults.len())],

@@ -4,17 +4,23 @@ use mucura_metadata::ListedVersion;
 use mucura_metadata::search::Fate;
 use tokio::time::sleep;
 
-use super::workload::{OPERATOR_LIMIT, REST, Workload};
+use super::faults::MetadataLoss;
+use super::workload::{OPERATOR_LIMIT, Workload};
 use crate::answer::{CacheAsk, RecoveryAsk};
 use crate::choices::Choices;
 use crate::node::Backup;
 use crate::requests::{Ask, Reply};
 
 /// What a run of many seeds with a small cache must meet.
-pub(crate) const CACHE_EVENTS: [&str; 5] =
-    ["fault: keeper moved", "cache hit", "upload that its writer has dropped", REBUILT, FOUND];
-const REBUILT: &str = "site rebuilt";
-const FOUND: &str = "data found after a rebuild";
+pub(crate) const CACHE_EVENTS: [&str; 6] = [
+    "fault: keeper moved",
+    "fault: older peer upgraded",
+    "cache hit",
+    "upload that its writer has dropped",
+    FOUND[0],
+    FOUND[1],
+];
+const FOUND: [&str; 2] = ["data found after a rebuild", "data found after a rollback"];
 
 impl Workload {
     /// The largest files never fit into these caches, and a dozen of the others fill them.
@@ -47,29 +53,47 @@ impl Workload {
         Ok(())
     }
 
-    /// Makes a backup of a site while clients work.
-    pub(super) async fn back_up(self, site: usize) -> Result<Backup, String> {
+    /// Makes a backup of a site while clients work, unless that site is to be rolled back.
+    pub(super) async fn back_up(
+        self,
+        MetadataLoss { site, is_rollback }: MetadataLoss,
+    ) -> Result<Option<Backup>, String> {
+        if is_rollback {
+            return Ok(None);
+        }
         sleep(Choices::new(self.seed, "backup").millis(0..15_000)).await;
         let ask =
             || self.console.ask_within(self.first(site), Ask::Recovery(RecoveryAsk::BackUp), OPERATOR_LIMIT);
         match self.console.until("a backup is made", ask).await? {
-            Reply::Backup(backup) => Ok(backup),
+            Reply::Backup(backup) => Ok(Some(backup)),
             other => Err(format!("a backup is {other:?}")),
         }
     }
 
-    /// Rebuilds a site, after which all sites must still have the versions `before`. Returns all that they have.
+    /// A site whose rollback a peer has revealed has a hold, which cannot end while it searches its drives.
+    pub(super) async fn end_any_hold(&self, site: usize) -> Result<(), String> {
+        let end = || async {
+            match self.console.ask(self.first(site), Ask::Recovery(RecoveryAsk::EndHold)).await {
+                Err(why) if !why.contains("there is no hold") => Err(why),
+                _ => Ok(()),
+            }
+        };
+        self.console.until("the hold ends", end).await
+    }
+
+    /// Rebuilds a site, or rolls it back if there is no backup, after which all sites must still have the versions `before`. Returns all that they have.
     pub(super) async fn rebuild(
         &self,
         site: usize,
-        backup: Backup,
+        backup: Option<Backup>,
         before: &[ListedVersion],
     ) -> Result<Vec<ListedVersion>, String> {
         let (console, node) = (&self.console, self.first(site));
-        console.history.event(&format!("--- site {} is rebuilt", site + 1));
-        console.history.coverage.count(REBUILT);
+        let is_rollback = backup.is_none();
+        console.history.event(&format!("--- site {} loses its metadata", site + 1));
         self.orders.rebuild(site, backup);
-        sleep(REST).await;
+        let is_done = || async { self.orders.rebuild_due().map_or(Ok(()), |_| Err("it is not".to_owned())) };
+        console.until("the metadata is replaced", is_done).await?;
         let has_searched = || async {
             match console.ask(node, Ask::Recovery(RecoveryAsk::State)).await? {
                 Reply::Recovery(state) if state.hold.as_ref().is_some_and(|hold| !hold.is_searching) => {
@@ -81,10 +105,10 @@ impl Workload {
         for finding in console.until("the search has ended", has_searched).await?.findings {
             console.history.event(&format!("report: {finding:?}"));
             if finding.fate == Fate::Completed {
-                console.history.coverage.count(FOUND);
+                console.history.coverage.count(FOUND[usize::from(is_rollback)]);
             }
         }
-        console.until("the hold ends", || console.ask(node, Ask::Recovery(RecoveryAsk::EndHold))).await?;
+        self.end_any_hold(site).await?;
         let after = self.converge().await?;
         // The search may also have found an upload that was never acknowledged, and that overwrites a version.
         let is_known =

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use mucura_metadata::keeping::KeepingRefusal;
 use mucura_metadata::{ETag, ListedVersion, Rejection, VersionId, WriteCondition};
 use mucura_types::Order;
 use tokio::time::sleep;
@@ -289,7 +290,10 @@ impl SiteClient {
             Reply::Done => Ok(()),
             other => Err(format!("answered {other:?}")),
         };
-        match history.ask(at, &begun, ask, wanted, &self.no(&[])).await {
+        let site = site_name(self.shape.sites() - 1);
+        let older =
+            self.shape.has_older_peer.then_some(Rejection::Keeping(KeepingRefusal::NotAgreed { site }));
+        match history.ask(at, &begun, ask, wanted, &self.no(older.as_slice())).await {
             Ok(()) => {
                 history.close(&begun, true, "done");
             }

@@ -69,6 +69,7 @@ impl LineFault {
 pub(super) fn kind_of_order(order: Order) -> &'static str {
     KINDS[match order {
         Order::MoveKeeper { .. } => return "keeper moved",
+        Order::Upgrade => return "older peer upgraded",
         Order::TakeOver { .. } => 6,
         Order::DropChanges { .. } => 7,
         Order::ShareWithAll => 8,
@@ -90,6 +91,14 @@ pub(super) struct SetBack {
     pub(super) site: usize,
     pub(super) copied_before: usize,
     pub(super) back_after: usize,
+}
+
+/// After the last round, a site goes on from early metadata. Its drives stay as they are.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct MetadataLoss {
+    pub(super) site: usize,
+    /// Whether it starts from a snapshot of its node directory, instead of being rebuilt from a backup.
+    pub(super) is_rollback: bool,
 }
 
 /// Faults of machines that begin and end together.
@@ -120,8 +129,7 @@ pub(super) struct Plan {
     pub(super) weather: Vec<Fault>,
     pub(super) rounds: Vec<Round>,
     pub(super) set_back: Option<SetBack>,
-    /// The site that is rebuilt from an early backup after the last round.
-    pub(super) rebuilt: Option<usize>,
+    pub(super) rebuilt: Option<MetadataLoss>,
 }
 
 impl Plan {
@@ -177,6 +185,7 @@ pub(super) fn plan(seed: u64, shape: &SitesShape) -> Plan {
     let versioning = [Versioning::Enabled, Versioning::Suspended];
     // One bucket is not to have two homes, be shared with one site more, and be given back.
     let orders = match choices.below(4) {
+        _ if shape.has_older_peer => vec![Order::Upgrade],
         _ if shape.grows => vec![Order::ShareWithAll],
         0 => vec![Order::TakeOver { by: other }],
         1 => vec![Order::ShareAnew { with: other, removes: Choices::new(seed, "copy").below(3) == 0 }],
@@ -202,12 +211,14 @@ pub(super) fn plan(seed: u64, shape: &SitesShape) -> Plan {
     };
     let (mut orders, mut rebuilt) = (orders, None);
     if shape.has_small_cache {
-        // A keeper whose disks are set back loses the files that only it had.
+        // A keeper whose drives are rolled back loses the files that only it had.
         set_back = set_back.filter(|it| it.site != 0);
-        if set_back.is_none() && !shape.grows && choices.below(2) == 0 {
+        if set_back.is_none() && !shape.grows && !shape.has_older_peer && choices.below(2) == 0 {
             orders = [other, choices.below(shape.sites())].map(|to| Order::MoveKeeper { to }).to_vec();
         }
-        rebuilt = (set_back.is_none() && !has_wrong_clock).then(|| choices.below(shape.sites()));
+        let is_rollback = Choices::new(seed, "rollback of metadata").below(3) == 0;
+        rebuilt = (set_back.is_none() && !has_wrong_clock)
+            .then(|| MetadataLoss { site: choices.below(shape.sites()), is_rollback });
     }
     let first = choices.below(ROUNDS);
     for (round, order) in rounds.iter_mut().skip(first).zip(orders) {

@@ -1,8 +1,12 @@
 //! The course of a run with linked sites: lines fail and are mended while clients work at all sites, and then
 //! everything must heal.
 
+use std::error::Error;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use mucura_metadata::LEVEL;
 use mucura_runtime::DiskImage;
 
 use super::faults::{JUDGED, LineFault, Plan, Round, SET_BACK, Strike, WHILE_CATCHING_UP, kind_of_order};
@@ -11,7 +15,7 @@ use super::lines::Lines;
 use super::orders::{Order, Orders};
 use super::shape::SitesShape;
 use crate::faults::Fault;
-use crate::node::name;
+use crate::node::{Machine, name};
 use crate::world::World;
 
 /// How long clients work before anything goes wrong.
@@ -33,6 +37,8 @@ pub(super) struct LinkedSites<'a> {
     pub(super) lines: Lines,
     pub(super) orders: Orders,
     pub(super) ledger: Ledger,
+    /// What the last machine reports when it starts.
+    pub(super) last_sites_format: Arc<AtomicU32>,
 }
 
 impl LinkedSites<'_> {
@@ -48,6 +54,9 @@ impl LinkedSites<'_> {
             if let Some(set_back) = plan.set_back.filter(|set_back| set_back.copied_before == number) {
                 copies = Some(self.copy_disks(set_back.site)?);
             }
+            if let Some(loss) = plan.rebuilt.filter(|loss| loss.is_rollback && number == 1) {
+                self.while_down(loss.site, Duration::ZERO, Machine::snapshot_node_dir)?;
+            }
             self.round(round)?;
             if plan.set_back.is_some_and(|set_back| set_back.back_after == number)
                 && let Some(copies) = &copies
@@ -61,16 +70,33 @@ impl LinkedSites<'_> {
             if self.orders.take_isolation() {
                 self.set_lines(|_| true);
             }
-            if let Some((site, backup)) = self.orders.take_rebuild() {
-                let node = self.shape.machines_of(site).start;
-                self.world.begin(Fault::Kill { node })?;
-                self.world.end(Fault::Kill { node });
-                let machine = &self.world.machines[node];
-                machine.monitor.set_back();
-                machine.erase_metadata(Some(&backup)).map_err(|error| error.to_string())?;
+            if let Some((site, backup)) = self.orders.rebuild_due() {
+                let pause = if backup.is_some() { Duration::ZERO } else { COPYING };
+                self.while_down(site, pause, |machine| {
+                    machine.monitor.set_back();
+                    match &backup {
+                        Some(backup) => machine.erase_metadata(Some(backup)),
+                        None => machine.roll_back_node_dir(),
+                    }
+                })?;
+                self.orders.finish_rebuild();
             }
         }
         Ok(())
+    }
+
+    /// Kills the only node of a site for `pause`, and changes its disk before it starts again.
+    fn while_down(
+        &mut self,
+        site: usize,
+        pause: Duration,
+        change: impl FnOnce(&Machine) -> Result<(), Box<dyn Error>>,
+    ) -> Result<(), String> {
+        let node = self.shape.machines_of(site).start;
+        self.world.begin(Fault::Kill { node })?;
+        self.world.pass(pause)?;
+        self.world.end(Fault::Kill { node });
+        change(&self.world.machines[node]).map_err(|error| error.to_string())
     }
 
     /// Compares what the drives of each site hold at the end with what they should hold.
@@ -89,6 +115,10 @@ impl LinkedSites<'_> {
         if let Some(order) = order {
             self.event(&format!("--- {order:?}"));
             self.world.history.coverage.count(&format!("fault: {}", kind_of_order(*order)));
+            if *order == Order::Upgrade {
+                self.last_sites_format.store(LEVEL, Ordering::Relaxed);
+                self.while_down(self.shape.sites() - 1, Duration::ZERO, |_| Ok(()))?;
+            }
             self.orders.give(*order);
         }
         self.endure(*line, *lasts / 2)?;

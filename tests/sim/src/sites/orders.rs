@@ -20,6 +20,8 @@ pub(super) enum Order {
     DropChanges { at: usize },
     /// Let the last site have the bucket, too.
     ShareWithAll,
+    /// Upgrade the last site, enable one space with it, and let all sites have the bucket by folder.
+    Upgrade,
     /// Have the bucket keep versions from now on, or keep no more.
     SetVersioning(Versioning),
     /// End the replication to a site, and then share the bucket with all again. If `removes`, that site removes its
@@ -30,7 +32,7 @@ pub(super) enum Order {
 impl Order {
     /// Whether some sites take no writes while this is carried out.
     pub(super) fn stops_writes(&self) -> bool {
-        matches!(self, Self::ShareAnew { .. } | Self::MoveHome { .. })
+        matches!(self, Self::ShareAnew { .. } | Self::MoveHome { .. } | Self::Upgrade)
     }
 }
 
@@ -42,7 +44,7 @@ pub(super) struct Orders(Arc<Mutex<State>>);
 struct State {
     open: VecDeque<Order>,
     wants_isolation: bool,
-    rebuild: Option<(usize, Backup)>,
+    rebuild: Option<(usize, Option<Backup>)>,
 }
 
 impl Orders {
@@ -59,13 +61,17 @@ impl Orders {
         self.0.lock().unwrap().open.retain(|other| *other != order);
     }
 
-    /// Has a site lose its metadata, and start from a backup.
-    pub(super) fn rebuild(&self, site: usize, backup: Backup) {
+    /// Has a site lose its metadata, and start from a backup, or else from the snapshot of its node directory.
+    pub(super) fn rebuild(&self, site: usize, backup: Option<Backup>) {
         self.0.lock().unwrap().rebuild = Some((site, backup));
     }
 
-    pub(super) fn take_rebuild(&self) -> Option<(usize, Backup)> {
-        self.0.lock().unwrap().rebuild.take()
+    pub(super) fn rebuild_due(&self) -> Option<(usize, Option<Backup>)> {
+        self.0.lock().unwrap().rebuild.clone()
+    }
+
+    pub(super) fn finish_rebuild(&self) {
+        self.0.lock().unwrap().rebuild = None;
     }
 
     /// Has all lines between sites cut for good.

@@ -24,6 +24,8 @@ pub(super) struct SitesShape {
     pub(super) keeps_by_folder: bool,
     /// Whether their caches are so small that they keep dropping copies.
     pub(super) has_small_cache: bool,
+    /// Whether the last site has the previous format version until it is upgraded during a round.
+    pub(super) has_older_peer: bool,
     drives: usize,
     snapshot_log_bytes: u64,
 }
@@ -43,13 +45,21 @@ impl SitesShape {
             grows: sites == 3 && choices.below(3) == 0,
             keeps_by_folder: Choices::new(seed, "one space").below(3) == 0,
             has_small_cache: false,
+            has_older_peer: false,
             drives: 1 + choices.below(2),
             snapshot_log_bytes: choices.within(8..64) << 10,
         }
     }
 
     pub(super) fn with_small_cache(seed: u64) -> Self {
-        Self { nodes: vec![1; 3], keeps_by_folder: true, has_small_cache: true, ..Self::of(seed) }
+        let has_older_peer = Choices::new(seed, "older peer").below(5) == 0;
+        Self {
+            nodes: vec![1; 3],
+            keeps_by_folder: true,
+            has_small_cache: true,
+            has_older_peer,
+            ..Self::of(seed)
+        }
     }
 
     pub(super) fn sites(&self) -> usize {

@@ -9,12 +9,13 @@ use mucura_store::KeptFolders;
 use tokio::time::{Instant, sleep};
 
 use super::client::{SiteClient, id_of};
+use super::faults::MetadataLoss;
 use super::ledger::Ledger;
 use super::lines::Lines;
 use super::orders::{Order, Orders};
 use super::shape::{SitesShape, site_name};
 use super::verdict::verdict;
-use crate::answer::{BUCKET, CacheAsk, RecoveryAsk};
+use crate::answer::{BUCKET, CacheAsk};
 use crate::choices::Choices;
 use crate::client::Client;
 use crate::console::{Console, LOOK};
@@ -27,7 +28,7 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(120);
 /// How long a request may take by which an operator links sites or moves homes.
 pub(super) const OPERATOR_LIMIT: Duration = Duration::from_secs(25);
 /// The pause after a read of all versions that did not find the same everywhere.
-pub(super) const REST: Duration = Duration::from_secs(1);
+const REST: Duration = Duration::from_secs(1);
 /// The clients of each site.
 const CLIENTS: usize = 2;
 /// Objects that are there before any other site has the bucket.
@@ -48,7 +49,7 @@ pub(super) struct Workload {
     pub(super) collects_all_garbage: bool,
     /// Whether no site is set back. Such a site forgets openings of links, and gets its own writes back from others.
     pub(super) keeps_acknowledged_writes: bool,
-    pub(super) rebuilt: Option<usize>,
+    pub(super) rebuilt: Option<MetadataLoss>,
 }
 
 impl Workload {
@@ -78,7 +79,7 @@ impl Workload {
             })
             .collect();
         let operator = tokio::spawn(self.clone().operate());
-        let backup = self.rebuilt.map(|site| (site, tokio::spawn(self.clone().back_up(site))));
+        let backup = self.rebuilt.map(|loss| (loss.site, tokio::spawn(self.clone().back_up(loss))));
         for client in clients {
             client.await.map_err(|error| format!("a client broke: {error}"))?;
         }
@@ -94,8 +95,7 @@ impl Workload {
         let wrong = verdict(&self.ledger.records(), &last, &self.lines);
         wrong.into_iter().for_each(|what| self.console.history.wrong(what));
         for site in (0..self.shape.sites()).filter(|_| !self.keeps_acknowledged_writes) {
-            // A site whose rollback a peer has revealed has a hold.
-            self.console.ask(self.first(site), Ask::Recovery(RecoveryAsk::EndHold)).await.ok();
+            self.end_any_hold(site).await?;
         }
         // After a fast clock, the next attempts to drop a copy are as far away as the garbage.
         if self.shape.keeps_by_folder && self.collects_all_garbage {
@@ -194,10 +194,19 @@ impl Workload {
             console.until("two sites are linked", || self.link(inviting, accepting)).await?;
         }
         for (site, with) in self.lines.all().filter(|_| self.shape.keeps_by_folder) {
-            let enable = || console.ask(self.first(site), Ask::OneSpace { with: site_name(with) });
-            console.until("a site enables one space", enable).await?;
+            if !self.is_older(site) {
+                console.until("a site enables one space", || self.enable_one_space(site, with)).await?;
+            }
         }
         Ok(())
+    }
+
+    fn is_older(&self, site: usize) -> bool {
+        self.shape.has_older_peer && site + 1 == self.shape.sites()
+    }
+
+    async fn enable_one_space(&self, site: usize, with: usize) -> Result<(), String> {
+        self.console.ask(self.first(site), Ask::OneSpace { with: site_name(with) }).await.map(drop)
     }
 
     async fn create_bucket(&self) -> Result<(), String> {
@@ -209,7 +218,11 @@ impl Workload {
             first.put_any().await;
         }
         let sharing = self.shape.sites() - usize::from(self.shape.grows);
-        console.until("the bucket is shared", || self.share(1..sharing)).await?;
+        if self.shape.has_older_peer && self.share(1..self.shape.sites()).await.is_ok() {
+            return Err("an older site has got a bucket that is kept by folder".to_owned());
+        }
+        let is_by_folder = self.shape.keeps_by_folder && !self.is_older(sharing - 1);
+        console.until("the bucket is shared", || self.share_as(1..sharing, is_by_folder)).await?;
         for site in 1..sharing {
             console.until("another site has the bucket", || self.versions(self.first(site))).await?;
         }
@@ -228,8 +241,16 @@ impl Workload {
 
     /// Lets these sites have the bucket besides its home.
     async fn share(&self, sites: impl IntoIterator<Item = usize>) -> Result<(), String> {
+        self.share_as(sites, self.shape.keeps_by_folder).await
+    }
+
+    async fn share_as(
+        &self,
+        sites: impl IntoIterator<Item = usize>,
+        is_by_folder: bool,
+    ) -> Result<(), String> {
         let with = sites.into_iter().map(site_name).collect();
-        let ask = match self.shape.keeps_by_folder {
+        let ask = match is_by_folder {
             true => Ask::SharePrefix { with, prefix: "a" },
             false => Ask::Share { with },
         };
@@ -270,6 +291,13 @@ impl Workload {
             Order::MoveKeeper { to } => (0, Ask::Cache(CacheAsk::MoveKeeper(site_name(to)))),
             Order::DropChanges { at } => (at, Ask::DropChanges),
             Order::SetVersioning(versioning) => (0, Ask::SetVersioning(versioning)),
+            Order::Upgrade => {
+                let last = self.shape.sites() - 1;
+                for other in 0..last {
+                    self.enable_one_space(last, other).await?;
+                }
+                return self.share(1..=last).await;
+            }
             Order::ShareWithAll => return self.share(1..self.shape.sites()).await,
             Order::ShareAnew { with, removes } => return self.share_anew(with, removes).await,
         };
