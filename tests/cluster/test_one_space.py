@@ -13,6 +13,7 @@ from botocore.exceptions import ClientError
 from cluster.test_sites import arrives, client, far_apart, link, user_of
 from conftest import FULL
 from harness.manual import Terminal, signed_in
+from harness.metrics import metric
 from harness.pages import Pages
 from harness.processes import rss_bytes
 from harness.provoked import LINK_ENDED, TAKEN_OVER
@@ -144,6 +145,9 @@ def test_repeated_reads_of_a_far_file_cross_the_link_once(folder):
         assert len(body) < carried < 3 * len(body)
         wait_for(lambda: state(beijing)["cache"]["hits"] >= 98, 60, "the reads are counted")
         assert "Its hit rate is 9" in beijing.ctl().run("site", "one-space")
+        (health,) = beijing.health
+        wait_for(lambda: metric(health, "mucura_cache_reads", result="hit") >= 98, 60, "the metrics follow")
+        assert metric(health, "mucura_cache_bytes", kind="used") == len(body)
         with wan.cut():
             assert (
                 there.get_object(Bucket="space", Key="input", Range="bytes=7-9")["Body"].read() == body[7:10]

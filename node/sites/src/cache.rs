@@ -198,7 +198,7 @@ impl Work for FillCache {
         match timeout(REPORT_INTERVAL, event).await.ok().flatten().transpose()? {
             Some(Ok(true)) => run.count("fill_cache"),
             // The next read of the file asks for it again.
-            Some(Err(error)) => tracing::debug!(%error, "a file could not be fetched into the cache"),
+            Some(Err(error)) => tracing::warn!(%error, "a file could not be fetched into the cache"),
             Some(Ok(false)) | None => {}
         }
         self.begin_queued();
