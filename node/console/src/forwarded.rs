@@ -24,8 +24,14 @@ use crate::files::BrowserFiles;
 use crate::visit::Visit;
 
 /// A sign-in at a linked site counts for these calls and no others. None of them makes a credential.
-const FORWARDED_CALLS: [&str; 5] =
-    ["CreateManagedBucket", "KeepFolder", "SetManagedMember", "SetOwnTrashPeriod", "UnlinkOwnIdentity"];
+const FORWARDED_CALLS: [&str; 6] = [
+    "ChangeOwnLink",
+    "CreateManagedBucket",
+    "KeepFolder",
+    "SetManagedMember",
+    "SetOwnTrashPeriod",
+    "UnlinkOwnIdentity",
+];
 
 impl Visit {
     pub(crate) fn forwarded(&self) -> Option<&ForwardedCaller> {

@@ -203,6 +203,30 @@ async fn only_a_marked_folder_is_stored_and_the_rest_stays_listed_without_the_ke
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn shares_and_links_open_far_files_and_a_link_is_changed_at_either_site() {
+    let Space { lyon, beijing, alice, visitor } = Space::start().await;
+    let colleague = User::invite(&beijing, "wei").await;
+    let request = json!({ "bucket": HOME, "folder": "jobs/", "recipient": "wei", "write": false });
+    wait_for("Lyon knows him", async || alice.try_call("CreateShare", request.clone()).await.status == 200)
+        .await;
+    let link = alice.link(HOME, "jobs/a").await;
+    let link_there = link.replace(&lyon.console_url(), &beijing.console_url());
+
+    wait_for("the link has arrived", async || beijing.follow("GET", &link_there).await.status == 200).await;
+    assert!(beijing.follow("GET", &link_there).await.bytes() == data("jobs/a"));
+    assert!(colleague.client.get(&path("jobs/b")).await == data("jobs/b"));
+    colleague.client.s3("GET", &path("thesis/text")).await.expect(403);
+
+    let shares = visitor.call("ListOwnShares", json!({})).await["given"].clone();
+    let id = &shares.as_array().unwrap().iter().find(|it| it["path"] == "jobs/a").unwrap()["id"];
+    let change = json!({ "id": id, "password": "twelve-letters" });
+    colleague.try_call("ChangeOwnLink", change.clone()).await.expect(404);
+    assert_eq!(visitor.call("ChangeOwnLink", change).await["password"], true);
+    lyon.visit("GET", &link).await.expect(403);
+    beijing.visit("GET", &link_there).await.expect(403);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_replication_configuration_sets_the_marks_and_reads_them_back() {
     let Space { alice, visitor, .. } = &Space::start().await;
     let read = async || alice.client.s3("GET", &format!("/{HOME}?replication")).await;
