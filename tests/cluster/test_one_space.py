@@ -6,6 +6,7 @@
 
 import os
 import time
+from dataclasses import replace
 
 import pytest
 from botocore.exceptions import ClientError
@@ -15,9 +16,11 @@ from conftest import FULL
 from harness.manual import Terminal, signed_in
 from harness.metrics import metric
 from harness.pages import Pages
-from harness.processes import rss_bytes
+from harness.processes import cpu_seconds, rss_bytes
+from harness.programs import rclone
 from harness.provoked import LINK_ENDED, TAKEN_OVER
 from harness.researcher import Researcher
+from harness.site import Keys
 from harness.waiting import wait_for
 
 pytestmark = pytest.mark.full
@@ -25,6 +28,8 @@ pytestmark = pytest.mark.full
 MB = 1_000_000
 UNMARKED_FILES = 30 if FULL else 1
 NAMES = int(os.environ.get("MUCURA_NAMES", 50_000 if FULL else 1500))
+# The cache of the metadata database may fill.
+MEMORY_GROWTH_MAX = 512 << 20
 
 
 def enable(lyon, beijing):
@@ -95,6 +100,33 @@ def test_the_commands_of_both_pages(new_demo, folder):
     pages.check()
 
 
+def test_a_visitor_works_in_her_default_bucket(new_demo, folder):
+    lyon, beijing = (new_demo(nodes=1, options=["--name", name]) for name in ("lyon", "beijing"))
+    link(lyon, beijing)
+    enable(lyon, beijing)
+    alice, body = Researcher.invited(lyon, folder, "alice"), os.urandom(MB)
+    bucket, s3 = alice.bucket, alice.s3()
+    s3.put_object(Bucket=bucket, Key="jobs/output", Body=body)
+    wait_for(lambda: stored(beijing, bucket).get("absent_bytes") == MB, 60, "the name arrives")
+    visitor = Researcher(beijing, folder, alice.name)
+    visitor.sign_in()
+    key = visitor.log_in().json("account", "create-key", "rclone")
+    there = replace(beijing.site(), keys=Keys(key["access_key"], key["secret_key"]))
+    (folder / "notes").write_bytes(body[::-1])
+
+    rclone(there, "copy", str(folder / "notes"), f"node0:{bucket}/visit")
+    rclone(there, "copy", f"node0:{bucket}/jobs", str(folder))
+    visitor.s3().delete_object(Bucket=bucket, Key="jobs/output")
+    visitor.run("trash", "restore", f"{bucket}/jobs/", "--within", "1h", "--yes")
+
+    assert (folder / "output").read_bytes() == body
+    assert [it["Name"] for it in visitor.s3().list_buckets()["Buckets"]] == [bucket]
+    wait_for(lambda: stored(lyon, bucket)["stored_bytes"] == 2 * MB, 60, "her own site has both files")
+    beijing.kill_all()
+    for key, content in (("jobs/output", body), ("visit/notes", body[::-1])):
+        assert s3.get_object(Bucket=bucket, Key=key)["Body"].read() == content
+
+
 def test_only_the_marked_folder_crosses_the_link(folder):
     with far_apart(folder) as (lyon, beijing, wan):
         enable(lyon, beijing)
@@ -163,6 +195,8 @@ def test_many_names_arrive_without_their_data(folder):
         (bucket,) = (it["Name"] for it in here.list_buckets()["Buckets"])
         begun, before, memory = time.monotonic(), wan.count("carried_bytes"), [rss_bytes(beijing.pid(0))]
 
+        cpu = {site: cpu_seconds(site.pid(0)) for site in (lyon, beijing)}
+
         def has_all():
             memory.append(rss_bytes(beijing.pid(0)))
             return stored(beijing, bucket).get("absent_versions") == NAMES
@@ -172,4 +206,7 @@ def test_many_names_arrive_without_their_data(folder):
 
         rate, each = NAMES / (time.monotonic() - begun), (wan.count("carried_bytes") - before) / NAMES
         print(f"{rate:.0f} names/s, {each:.0f} bytes each, {memory[0] >> 20} to {max(memory) >> 20} MiB")
+        sender, receiver = ((cpu_seconds(site.pid(0)) - used) / NAMES * 1e6 for site, used in cpu.items())
+        print(f"CPU for each name: {sender:.0f} µs at the sender, {receiver:.0f} µs at the receiver")
         assert each < 1000 and stored(beijing, bucket)["stored_bytes"] == 0
+        assert max(memory) - memory[0] < MEMORY_GROWTH_MAX
