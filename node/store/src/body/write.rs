@@ -3,7 +3,7 @@
 use futures_util::future::BoxFuture;
 use mucura_metadata::keeping::keeping;
 use mucura_metadata::search::{self, KeyState};
-use mucura_metadata::{ExecuteError, View, Written, format_version, hold, site_clock};
+use mucura_metadata::{ExecuteError, View, Written, bucket_by_id, format_version, hold, site_clock};
 use mucura_s3_wire::checksum::BodyHasher;
 use mucura_types::{BucketId, INLINE_BYTES_MAX, Timestamp};
 
@@ -38,8 +38,15 @@ impl Objects {
             None => Ok(label.note.replica.as_ref().is_some_and(|of| of.part.is_some())),
             // Without the short end of a large file, its other parts are of no use.
             Some(part) if part.number > 1 => Ok(true),
-            // Unlike a small object, a part does not reach other sites with its record.
-            Some(_) => self.metadata.look_up(move |view| Ok(keeping(view, bucket)?.is_some())).await,
+            // Unlike a small object, a part does not reach other sites with its record. Any replicated bucket may get a keeper.
+            Some(_) => {
+                let may_be_only_copy = move |view: &dyn View| {
+                    let is_replicated =
+                        bucket_by_id(view, bucket)?.is_some_and(|it| it.replication.is_some());
+                    Ok(is_replicated || keeping(view, bucket)?.is_some())
+                };
+                self.metadata.look_up(may_be_only_copy).await
+            }
         }
     }
 
