@@ -29,7 +29,7 @@ pub(crate) use departures::{DepartureCount, StoredDeparture, trim};
 pub use exchange::{PathCursor, PathPage, path_cursor, paths_after};
 pub(crate) use exchange::{index_anchor, take, unindex_anchor};
 pub use history::CurrentFile;
-pub(crate) use idle::{IdleRange, note_idle};
+pub(crate) use idle::{IdleRange, last_change, note_idle};
 pub use idle::{acknowledged_context, reveals_last_change};
 pub(crate) use keys::prefixes_of;
 pub(crate) use moves::FileDeparture;

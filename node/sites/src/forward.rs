@@ -72,12 +72,12 @@ impl Sites {
         request: ForwardedRequest,
         mut body: ForwardedBody<'_>,
     ) -> Result<ForwardedResponse, StoreError> {
-        let (site, changes) = self.prepare_forward(home, buckets).await.map_err(|error| {
+        let is_for_keeper = request.api == ForwardedApi::Keeper;
+        let (site, changes) = self.prepare_forward(home, buckets, is_for_keeper).await.map_err(|error| {
             tracing::debug!(home, %error, "a request cannot be forwarded");
             StoreError::Elsewhere
         })?;
-        let patience =
-            if request.api == ForwardedApi::Keeper { KEEPER_CATCH_UP_TIMEOUT } else { CATCH_UP_TIMEOUT };
+        let patience = if is_for_keeper { KEEPER_CATCH_UP_TIMEOUT } else { CATCH_UP_TIMEOUT };
         let ask = encode(&Ask { request, changes });
         let (accepted_by, deadline) =
             (Instant::now() + FIRST_MESSAGE_TIMEOUT, Instant::now() + REQUEST_TIMEOUT);
@@ -110,10 +110,16 @@ impl Sites {
         &self,
         home: &str,
         buckets: Vec<BucketId>,
+        is_for_keeper: bool,
     ) -> Result<(SiteId, LastChanges), SitesError> {
-        let site = find(&self.read(peers).await?, home)?.0;
+        let (own, site) = (self.inner().site, find(&self.read(peers).await?, home)?.0);
         self.check_can_forward(site, buckets.clone()).await?;
-        Ok((site, self.read(move |view| LastChanges::read(view, &buckets)).await?))
+        let changes = self.read(move |view| {
+            let changes = LastChanges::read(view, &buckets)?;
+            // The keeper must rename the files that the client has seen here, and not those that a third site has replaced.
+            if is_for_keeper { changes.with_third_sites(view, [own, site]) } else { Ok(changes) }
+        });
+        Ok((site, changes.await?))
     }
 
     async fn check_can_forward(&self, peer: SiteId, buckets: Vec<BucketId>) -> Result<(), SitesError> {

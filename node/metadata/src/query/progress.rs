@@ -4,9 +4,10 @@ use mucura_types::{BucketId, SiteId};
 use serde::{Deserialize, Serialize};
 
 use super::replication::{count_changes, scope};
-use super::{Found, followed_directory, last_directory_change, site_clock};
+use super::{Found, bucket_by_id, followed_directory, last_directory_change, site_clock};
 use crate::accounts::{followed_entries, has_entries_between};
 use crate::record::Scope;
+use crate::shares::last_change;
 use crate::view::View;
 
 /// The last changes that a site has made to its directory, its account entries and some buckets.
@@ -15,6 +16,8 @@ pub struct LastChanges {
     directory: u64,
     entries: u64,
     buckets: Vec<(BucketId, u64)>,
+    /// The last changes of third sites that it has applied to those buckets, if the other site must have them too.
+    of_third_sites: Vec<(BucketId, SiteId, u64)>,
 }
 
 impl LastChanges {
@@ -29,7 +32,20 @@ impl LastChanges {
             directory: last_directory_change(view)?,
             entries: last_number(0, end, |number| has_entries_between(view, number, end))?,
             buckets: buckets.iter().map(of_bucket).collect::<Found<_>>()?,
+            of_third_sites: Vec::new(),
         })
+    }
+
+    /// Adds what this site has applied from all sites but these two.
+    pub fn with_third_sites(mut self, view: &dyn View, pair: [SiteId; 2]) -> Found<Self> {
+        for id in self.buckets() {
+            let sites = bucket_by_id(view, id)?.and_then(|bucket| bucket.replication).map(|it| it.sites);
+            let context = scope(view, Scope::Bucket(id))?.context;
+            for site in sites.into_iter().flatten().filter(|site| !pair.contains(site)) {
+                self.of_third_sites.push((id, site, last_change(view, id, site, context.last(site))?));
+            }
+        }
+        Ok(self)
     }
 
     pub fn buckets(&self) -> Vec<BucketId> {
@@ -38,8 +54,9 @@ impl LastChanges {
 
     /// Whether this site has applied these changes of the site `from`.
     pub fn are_applied(&self, view: &dyn View, from: SiteId) -> Found<bool> {
-        for (id, last) in &self.buckets {
-            if scope(view, Scope::Bucket(*id))?.context.last(from) < *last {
+        let own = self.buckets.iter().map(|(id, last)| (*id, from, *last));
+        for (id, site, last) in own.chain(self.of_third_sites.iter().copied()) {
+            if scope(view, Scope::Bucket(id))?.context.last(site) < last {
                 return Ok(false);
             }
         }

@@ -55,7 +55,7 @@ fn stated_last_change(view: &dyn View, take: &TakeChanges) -> Found<Option<u64>>
 }
 
 /// The earliest position that is known to have all changes of the bucket that `site` has made up to `position`.
-pub(super) fn last_change(view: &dyn View, bucket: BucketId, site: SiteId, position: u64) -> Found<u64> {
+pub(crate) fn last_change(view: &dyn View, bucket: BucketId, site: SiteId, position: u64) -> Found<u64> {
     let range = get::<IdleRange>(view, &keys::idle_range(bucket, site))?;
     Ok(range.filter(|range| position <= range.through).map_or(position, |range| range.after.min(position)))
 }
