@@ -1,7 +1,6 @@
 //! Removes the shards of a drive that the metadata does not place there.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use mucura_chunks::{ChunkError, Drive, ShardName};
 use mucura_metadata::hold::hold;
@@ -16,25 +15,20 @@ use crate::site::chunk_records::{PAGE, expected_on};
 use crate::site::metadata::SiteMetadata;
 use crate::site::topology::Topology;
 
-/// An unreachable site delays the removal of leftovers by at most this long after a start.
-const PEER_WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
-
 /// When this node started. It may have started from old metadata, to which its newer shards look like leftovers.
 #[derive(Clone, Copy)]
-pub(super) struct NodeStart {
-    at: Timestamp,
-    wait_ends: Instant,
-}
+pub(super) struct NodeStart(Timestamp);
 
 impl NodeStart {
     pub(super) fn now(metadata: &SiteMetadata) -> Self {
-        Self { at: Timestamp(metadata.consensus.clock().now_ms()), wait_ends: Instant::now() + PEER_WAIT_MAX }
+        Self(Timestamp(metadata.consensus.clock().now_ms()))
     }
 
-    /// Whether a linked site may still reveal a rollback, which starts a hold.
+    /// Whether a linked site may still reveal a rollback, which starts a hold. There is no time limit, because the shards
+    /// may be the only copy of their files. Unlinking a site ends the wait for it.
     pub(super) fn may_be_rolled_back(self, view: &dyn View) -> Result<bool, ExecuteError> {
-        for peer in peers(view)?.into_keys().filter(|_| Instant::now() < self.wait_ends) {
-            if exchange(view, peer)?.in_step < self.at {
+        for peer in peers(view)?.into_keys() {
+            if exchange(view, peer)?.in_step < self.0 {
                 return Ok(true);
             }
         }
