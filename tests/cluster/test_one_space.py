@@ -5,12 +5,14 @@
 """
 
 import os
+import shutil
 import time
 from dataclasses import replace
 
 import pytest
 from botocore.exceptions import ClientError
 
+from cluster.test_set_back import copy_disks, set_back
 from cluster.test_sites import arrives, client, far_apart, link, user_of
 from conftest import FULL
 from harness.manual import Terminal, signed_in
@@ -184,6 +186,34 @@ def test_repeated_reads_of_a_far_file_cross_the_link_once(folder):
             assert (
                 there.get_object(Bucket="space", Key="input", Range="bytes=7-9")["Body"].read() == body[7:10]
             )
+
+
+def test_a_keeper_that_starts_from_old_metadata_during_a_partition_keeps_its_newer_files(folder):
+    with far_apart(folder) as (lyon, beijing, wan):
+        enable(lyon, beijing)
+        keys, body = user_of(lyon), os.urandom(MB)
+        client(lyon, keys).create_bucket(Bucket="space")
+        snapshot = copy_disks(lyon)
+        client(lyon, keys).put_object(Bucket="space", Key="newer", Body=body)
+        wait_for(lambda: stored(beijing, "space").get("absent_versions"), 60, "the name arrives")
+
+        with wan.cut():
+            lyon.kill(0)
+            for drive in lyon.path(0).glob("drive*"):
+                shutil.rmtree(snapshot / drive.name)
+                drive.rename(snapshot / drive.name)
+            set_back(lyon, snapshot)
+            lyon.wait_until_whole()
+            assert client(lyon, keys).list_objects_v2(Bucket="space")["KeyCount"] == 0
+
+        wait_for(lambda: lyon.ctl().json("hold")["hold"], 120, "the rollback is noticed")
+        wait_for(lambda: lyon.ctl().json("metadata")["rebuilt"]["searched_ms"], 120, "the search has ended")
+        (finding,) = lyon.ctl().json("metadata", "report")["findings"]
+        assert (finding["key"], finding["outcome"]) == ("newer", "recovered")
+        assert lyon.ctl().json("site", "rejoin") == {"sites": [], "buckets": []}
+        wait_for(lambda: lyon.ctl().json("hold", "end", "--yes"), 60, "the hold has ended")
+        for site in (lyon, beijing):
+            assert client(site, keys).get_object(Bucket="space", Key="newer")["Body"].read() == body
 
 
 def test_many_names_arrive_without_their_data(folder):
