@@ -31,6 +31,11 @@ impl ChunkRecord {
         self.exceptions.iter().copied().find(|e| usize::from(e.position) == position)
     }
 
+    /// Whether the record itself says that too few shards are left.
+    pub fn lacks_shards(&self) -> bool {
+        self.exceptions.iter().filter(|exception| exception.at.is_none()).count() > self.profile.parity()
+    }
+
     /// Where the shard of a position should be read: the mapped drive, or the
     /// one that stands in for it; none if it was never stored.
     pub fn location(&self, position: usize, mapped: &[DriveId]) -> Option<DriveId> {

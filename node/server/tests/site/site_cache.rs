@@ -215,6 +215,53 @@ async fn a_rebuilt_keeper_finds_the_uploads_that_their_writer_has_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_rebuilt_keeper_finds_the_files_that_it_had_dropped_and_fetched_again() {
+    let Space { lyon, mut beijing, alice, visitor } = Space::start().await;
+    beijing.pause("cache-drop").await;
+    visitor.client.put(&path("out/a"), data("out/a")).await;
+    let parts = put_in_parts(&visitor.client, "out/parts").await;
+    drop(visitor);
+    let backup = beijing.back_up().await;
+    beijing.admin("ResumeWork", json!({ "name": "cache-drop" })).await;
+    beijing.set("storage.gc_grace_s", 0).await;
+    wait_for("the drives are empty", async || beijing.shard_files() == 0).await;
+    lyon.admin("MoveKeeper", json!({ "bucket": HOME, "to": "beijing" })).await;
+    wait_for_files(&lyon, 0, 0).await;
+
+    beijing.rebuild(&backup).await;
+    beijing.findings().await;
+
+    assert_eq!(beijing.admin("GetMetadata", json!({})).await["rebuilt"]["lost_chunks"], 0);
+    let there = beijing.client_like(&alice.client);
+    wait_for_data(&there, "out/a", "out/a").await;
+    assert!(there.get(&path("out/parts")).await == parts);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rebuilt_former_keeper_finds_the_files_that_the_next_one_has_not_fetched() {
+    let Space { mut lyon, beijing, alice, visitor } = Space::start().await;
+    let backup = lyon.back_up().await;
+    visitor.client.put(&path("out/a"), data("out/a")).await;
+    alice.client.put(&path("own"), data("own")).await;
+    wait_for_files(&beijing, 0, 0).await;
+    beijing.pause("site-bytes").await;
+    lyon.admin("MoveKeeper", json!({ "bucket": HOME, "to": "beijing" })).await;
+    wait_for("beijing is the keeper", async || state(&beijing).await["is_keeper"] == true).await;
+    wait_for_keys(&visitor.client, &["jobs/a", "jobs/b", "out/a", "own", "thesis/text"]).await;
+    drop(alice);
+
+    lyon.rebuild(&backup).await;
+    lyon.findings().await;
+    lyon.end_hold().await;
+
+    beijing.admin("ResumeWork", json!({ "name": "site-bytes" })).await;
+    wait_for_files(&beijing, 5, 0).await;
+    for key in ["out/a", "own"] {
+        wait_for_data(&visitor.client, key, key).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_rebuilt_site_does_not_take_the_copies_that_it_has_dropped_for_lost() {
     let Space { lyon, mut beijing, alice, visitor } = with_cache().await;
     beijing.set("replication.cache_bytes", 100_000_000).await;

@@ -121,15 +121,10 @@ pub(crate) struct ChunkRows {
     pub(crate) deleted: BTreeSet<ChunkId>,
 }
 
-/// Whether the record itself says that too few shards are left.
-pub(crate) fn lacks_shards(record: &ChunkRecord) -> bool {
-    record.exceptions.iter().filter(|exception| exception.at.is_none()).count() > record.profile.parity()
-}
-
 /// Whether a hold keeps the garbage of a write. What cannot be read any more is not worth keeping.
 pub(crate) fn is_held(view: &dyn View, hold: Option<&Hold>, write: WriteId) -> Result<bool, ExecuteError> {
     Ok(hold.is_some_and(|hold| hold.covers_write(write))
-        && !chunks_of_write(view, write)?.iter().any(|(_, record)| lacks_shards(record)))
+        && !chunks_of_write(view, write)?.iter().any(|(_, record)| record.lacks_shards()))
 }
 
 impl ChunkRows {
@@ -139,7 +134,7 @@ impl ChunkRows {
         chunks: Vec<(ChunkId, ChunkRecord)>,
     ) -> Result<Self, ExecuteError> {
         let mut deleted = BTreeSet::new();
-        for (id, _) in chunks.iter().filter(|(_, record)| lacks_shards(record)) {
+        for (id, _) in chunks.iter().filter(|(_, record)| record.lacks_shards()) {
             deleted.extend(garbage_of_write(view, id.write)?.map(|_| *id));
         }
         Ok(Self { topology, chunks, deleted })

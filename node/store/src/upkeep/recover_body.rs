@@ -157,9 +157,7 @@ impl ShardFinder {
             let is_incomplete = awaits_import || is_incomplete(view, label.bucket)?;
             let was_sent_again = was_sent_again(view, own, &label)?;
             let is_awaited = match &label.note.replica {
-                Some(of) => {
-                    of.waiting_version(view, own, (label.bucket, &label.key.clone().into()))?.is_some()
-                }
+                Some(of) => of.waiting_version(view, (label.bucket, &label.key.clone().into()))?.is_some(),
                 None => false,
             };
             let state = [is_live(view, origin)?, is_incomplete, was_sent_again, is_awaited];

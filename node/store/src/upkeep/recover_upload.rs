@@ -15,7 +15,7 @@ use crate::body::digest::{checksum_record, multipart_etag};
 use crate::body::note::{BodyNote, BodyOf};
 use crate::chunk_io::write::Label;
 use crate::error::StoreError;
-use crate::site::chunk_records::{PAGE, lacks_shards};
+use crate::site::chunk_records::PAGE;
 use crate::upkeep::find_shards::{PROPOSE_TIMEOUT, ShardFinder};
 use crate::upkeep::found_bodies::FoundBody;
 use crate::upkeep::recover_body::{Attempt, judge_failure};
@@ -71,7 +71,7 @@ fn has_lost_part(view: &dyn View, parts: &[(u16, PartRecord)]) -> Result<bool, E
         if let Body::Chunks(body) = part.body
             && chunks_of_write(view, current_copy(view, body)?.write)?
                 .iter()
-                .any(|(_, chunk)| lacks_shards(chunk))
+                .any(|(_, chunk)| chunk.lacks_shards())
         {
             return Ok(true);
         }

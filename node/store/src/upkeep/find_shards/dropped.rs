@@ -8,7 +8,6 @@ use tokio::time::Instant;
 use super::{PROPOSE_TIMEOUT, Search, ShardFinder};
 use crate::body::read::copies_read;
 use crate::error::StoreError;
-use crate::site::chunk_records::lacks_shards;
 use crate::site::topology::Topology;
 
 const PAGE: usize = 200;
@@ -18,7 +17,7 @@ fn lost_chunks(view: &dyn View, topology: &Topology, copy: &SpareCopy) -> Result
     let mut lost = Vec::new();
     for stored in copies_read(view, topology, &version)?.unwrap_or_default() {
         let chunks = chunks_of_write(view, stored.write)?;
-        lost.extend(chunks.into_iter().filter(|(_, chunk)| lacks_shards(chunk)).map(|(id, _)| id));
+        lost.extend(chunks.into_iter().filter(|(_, chunk)| chunk.lacks_shards()).map(|(id, _)| id));
     }
     Ok(lost)
 }
