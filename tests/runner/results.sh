@@ -41,9 +41,17 @@ run_side_by_side() {
             run_suite "$suite" 2>&1 | sed --unbuffered "s/^/$(printf '%-6s' "$suite")| /"
         ) &
         background+=($!)
+        echo $! >"$scratch/$suite.pid"
     done
     wait "${background[@]}"
     side_by_side=false
+}
+
+# Waits for the end of a suite that runs beside this one. The wait does not count as the time of this suite.
+wait_for_suite() {
+    local start=$SECONDS
+    if $side_by_side && [[ -s $scratch/$1.pid ]]; then tail --pid "$(<"$scratch/$1.pid")" --follow /dev/null; fi
+    preparation_s=$((preparation_s + SECONDS - start))
 }
 
 # Runs a preparation that suites share, such as the build, unless another suite has run it or is running it.

@@ -43,6 +43,9 @@ suite_repo() {
 
 suite_sim() {
     build || return 1
+    # At its low priority, the simulation would use up its time limit beside the compiler and the Python tests.
+    if $side_by_side && [[ " ${suites[*]} " == *" unit "* ]]; then once build-tests build_tests || true; fi
+    wait_for_suite sites
     yield_processor
     if (($#)); then
         simulate "$@"
@@ -292,7 +295,7 @@ run_rust_tests() {
         count python3 tests/runner/rust_tests.py "$RUST_WORKERS" "$scratch/build.json" "$@"
 }
 
-# Leaves the processors to the suites that run beside this one. Their nodes have timeouts, and this suite has none.
+# Leaves the processors to the suites that run beside this one. Their nodes have short timeouts.
 yield_processor() {
     local shell=$BASHPID
     if $side_by_side; then renice --priority 19 --pid $shell >/dev/null; fi

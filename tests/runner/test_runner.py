@@ -55,6 +55,18 @@ suite_seeds() { check true; }
 """
 
 
+WAITING_SUITE = """
+mkfifo ignored/meeting
+suite_sites() { timeout 60 cat ignored/meeting && dd if=/dev/zero of=/dev/null count=1M && touch ignored/ended; }
+suite_sim() { echo hello >ignored/meeting; wait_for_suite sites; check test -e ignored/ended; }
+"""
+
+
+def test_a_suite_can_wait_for_the_end_of_another(new_checkout) -> None:
+    status, lines = new_checkout(WAITING_SUITE).run("sites sim")
+    assert (status, lines[-1]) == (0, "1 passed, 0 failed")
+
+
 def test_the_default_tier_runs_side_by_side_on_one_build_and_prints_all_times(new_checkout) -> None:
     checkout = new_checkout(DEFAULT_TIER)
     status, lines = checkout.run("")
