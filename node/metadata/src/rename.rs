@@ -18,7 +18,8 @@ mod undo;
 
 pub use bodies::{BodyOwner, renamed_without_data};
 pub(crate) use bodies::{
-    claim_body, index_trashed, index_version, unindex_trashed, unindex_version, versions_with_body,
+    claim_body, index_trashed, index_trashed_at, index_version, owners, unindex_trashed, unindex_version,
+    versions_with_body,
 };
 pub use file::Obstacle;
 pub(crate) use file::{renamable_bucket, rename_file, rewrapped, vacate};

@@ -25,8 +25,8 @@ pub(crate) use notes::{
     LastRemoval, ReachedPeer, forget_notes, note_reached, note_removal, note_removed_version,
 };
 pub(crate) use recover::{recover_file, recover_version};
-pub use replica::ReplicaOf;
-pub(crate) use replica::recover_replica;
+pub use replica::{ReplicaDetails, ReplicaOf};
+pub(crate) use replica::{recover_replica, recover_trash_entry};
 pub(crate) use rollback::begin_after_rollback;
 pub(crate) use uploads::note_upload;
 pub use uploads::{FoundUpload, UploadEnd, found_uploads, pending_upload};

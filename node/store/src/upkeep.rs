@@ -32,6 +32,7 @@ pub(crate) mod rates;
 pub(crate) mod rebalance;
 mod recover_body;
 mod recover_file;
+mod recover_replica;
 mod recover_upload;
 pub(crate) mod renames;
 pub(crate) mod repair;

@@ -86,11 +86,7 @@ impl SpareCopy {
     }
 
     pub fn version(&self, view: &dyn View) -> Found<Option<VersionRecord>> {
-        let version = match &self.place {
-            BodyOwner::Version(place) => query::version_at(view, self.bucket, &place.key, place.order)?,
-            BodyOwner::Trashed(place) => query::trashed(view, self.bucket, place)?.map(|it| it.version),
-        };
-        Ok(version.filter(|version| version.body.write() == Some(self.body)))
+        Ok(self.place.version(view, self.bucket)?.filter(|version| version.body.write() == Some(self.body)))
     }
 }
 

@@ -12,7 +12,7 @@ use crate::record::{
     Attributes, FoundObject, FoundShards, NodeRecord, PartRecord, Seal, ShardException, VersionSummary,
 };
 use crate::reply_type::{Completion, StoredVersion};
-use crate::search::{self, Doubt, Finding, FoundUpload, KeyState, ReplicaOf};
+use crate::search::{self, Doubt, Finding, FoundUpload, KeyState, ReplicaDetails, ReplicaOf};
 
 commands! {
     pub enum RebuildCommand {
@@ -61,6 +61,10 @@ commands! {
             number: 169, since: 15, reply: (),
             stores_data: true,
             decide: |c, cx| search::recover_replica(c, cx.stamps, cx.rows),
+        }
+        RecoverTrashEntry {
+            number: 170, since: 15, reply: (),
+            decide: |c, cx| search::recover_trash_entry(c, cx.stamps, cx.rows),
         }
         RecoverFile {
             number: 132, since: 15, reply: (),
@@ -278,4 +282,15 @@ pub struct RecoverReplica {
     pub copy: NewCopy,
     /// A new ID for the parts of the version, if this is the first one.
     pub upload: WriteId,
+}
+
+/// Lists a version in the trash that another site has written, and that was removed, after the metadata was copied. Sites do not send
+/// each other their trash. [`RecoverReplica`] then gives the entry its data.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RecoverTrashEntry {
+    pub bucket: BucketId,
+    pub key: Bytes,
+    pub of: ReplicaOf,
+    pub details: ReplicaDetails,
+    pub body: WriteId,
 }

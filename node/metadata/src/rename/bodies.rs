@@ -46,6 +46,13 @@ impl BodyOwner {
             Self::Version(VersionPlace { order, .. }) | Self::Trashed(TrashPlace { order, .. }) => *order,
         }
     }
+
+    pub(crate) fn version(&self, view: &dyn View, bucket: BucketId) -> Found<Option<VersionRecord>> {
+        match self {
+            Self::Version(place) => query::version_at(view, bucket, &place.key, place.order),
+            Self::Trashed(place) => Ok(query::trashed(view, bucket, place)?.map(|it| it.version)),
+        }
+    }
 }
 
 fn key_of(bucket: BucketId, (order, version): (Order, &VersionRecord)) -> Vec<u8> {
@@ -84,11 +91,20 @@ pub(crate) fn index_trashed(
         _ => !version.summary.delete_marker,
     };
     if is_trashed {
-        let place = BodyOwner::Trashed(place);
-        rows.put(key_of(bucket, (order, version)), &place);
-        previous::index(bucket, (order, version), &place, rows);
+        index_trashed_at(bucket, place, version, rows);
     }
     Ok(())
+}
+
+pub(crate) fn index_trashed_at(
+    bucket: BucketId,
+    place: TrashPlace,
+    version: &VersionRecord,
+    rows: &Overlay<'_>,
+) {
+    let (version, place) = ((place.order, version), BodyOwner::Trashed(place));
+    rows.put(key_of(bucket, version), &place);
+    previous::index(bucket, version, &place, rows);
 }
 
 pub(crate) fn unindex_trashed(
@@ -107,7 +123,7 @@ pub(crate) fn unindex_trashed(
     Ok(())
 }
 
-fn owners(view: &dyn View, bucket: BucketId, body_of: Dot) -> Found<Vec<BodyOwner>> {
+pub(crate) fn owners(view: &dyn View, bucket: BucketId, body_of: Dot) -> Found<Vec<BodyOwner>> {
     let mut found = Vec::new();
     each(view, all(&keys::owners_of(bucket, body_of)), |_, value| {
         found.push(decode(value)?);

@@ -12,8 +12,9 @@ use crate::keys::all;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query::{self, Found, each, get};
-use crate::record::{Body, TrashPlace, VersionRecord};
+use crate::record::{Body, TrashPlace, VersionPlace, VersionRecord};
 use crate::shares::FORMAT_VERSION;
+use crate::view::View;
 
 /// Which of the two kinds of rows of a file is meant.
 const AWAITED: u8 = 0;
@@ -60,26 +61,26 @@ pub(crate) fn unindex_trashed(
     Ok(())
 }
 
-fn newest(
-    bucket: BucketId,
-    file: Dot,
-    (kind, max): (u8, usize),
-    rows: &Overlay<'_>,
-) -> Found<Vec<BodyOwner>> {
+fn newest(bucket: BucketId, file: Dot, (kind, max): (u8, usize), view: &dyn View) -> Found<Vec<BodyOwner>> {
     let mut found = Vec::new();
-    each(rows, all(&keys::versions_of_file(bucket, file, kind)), |_, value| {
+    each(view, all(&keys::versions_of_file(bucket, file, kind)), |_, value| {
         found.push(decode(value)?);
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)
 }
 
+/// The renamed versions of a file that arrived without their data.
+pub(crate) fn awaited(view: &dyn View, bucket: BucketId, file: Dot) -> Found<Vec<VersionPlace>> {
+    let place = |owner| if let BodyOwner::Version(place) = owner { Some(place) } else { None };
+    Ok(newest(bucket, file, (AWAITED, AWAITED_MAX), view)?.into_iter().filter_map(place).collect())
+}
+
 /// Whether a renamed version of the file still waits for its data.
 pub(crate) fn awaits_data(bucket: BucketId, file: Dot, own: SiteId, rows: &Overlay<'_>) -> Found<bool> {
-    for owner in newest(bucket, file, (AWAITED, AWAITED_MAX), rows)? {
-        if let BodyOwner::Version(place) = owner
-            && query::version_at(rows, bucket, &place.key, place.order)?
-                .is_some_and(|it| it.body == Body::Elsewhere)
+    for place in awaited(rows, bucket, file)? {
+        if query::version_at(rows, bucket, &place.key, place.order)?
+            .is_some_and(|it| it.body == Body::Elsewhere)
             && crate::keeping::is_awaited(rows, own, bucket, place.order)?
         {
             return Ok(true);

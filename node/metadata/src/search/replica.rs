@@ -2,21 +2,27 @@
 //! dropped its own copy since.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, Order};
+use mucura_types::{BucketId, Order, WriteId};
 use serde::{Deserialize, Serialize};
 
 use super::findings::{self, Fate, Finding};
 use crate::cache::{self, Fill};
-use crate::command::RecoverReplica;
+use crate::command::{RecoverReplica, RecoverTrashEntry};
 use crate::decide::garbage::discard_body;
+use crate::decide::object::check_attributes;
 use crate::decide::version::Slot;
 use crate::decide::{Decided, missing};
 use crate::keeping::keeping;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query::{self, Found};
-use crate::record::{Body, ETag, GarbageClass, PartRecord, Seal, VersionPlace, VersionRecord};
+use crate::record::{
+    Attributes, Body, ETag, GarbageClass, Lineage, PartRecord, Seal, TrashPlace, TrashedVersion,
+    VersionPlace, VersionRecord, VersionSummary,
+};
+use crate::rename::{BodyOwner, previous};
 use crate::reply::Rejection;
+use crate::shares::ShareSet;
 use crate::site_clock::Stamps;
 use crate::view::View;
 use crate::{keys, placement, rename};
@@ -35,41 +41,111 @@ pub struct ReplicaOf {
     pub part: Option<(u16, PartRecord)>,
 }
 
+/// What the trash needs besides [`ReplicaOf`] if no site has the version any more.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicaDetails {
+    summary: VersionSummary,
+    pub attributes: Attributes,
+    lineage: Lineage,
+}
+
+impl ReplicaDetails {
+    pub fn new(version: &VersionRecord) -> Self {
+        let mut lineage = version.lineage.clone().with_former_keys(Vec::new());
+        if let Some(renamed) = &mut lineage.renamed {
+            (renamed.history, renamed.token) = (None, None);
+        }
+        Self { summary: version.summary.clone(), attributes: version.attributes.clone(), lineage }
+    }
+
+    pub fn file(&self, of: &ReplicaOf) -> Dot {
+        self.lineage.file.unwrap_or(Dot::of(of.order))
+    }
+}
+
 impl ReplicaOf {
     pub fn new((order, version): (Order, &VersionRecord), part: Option<(u16, PartRecord)>) -> Self {
         Self { order, body_of: version.body_of(order), etag: version.summary.etag, seal: version.seal, part }
     }
 
-    /// The version that lacks this data, in a bucket with a keeper. It may have been renamed or restored since it had this key.
+    /// The version that lacks this data, in a bucket with a keeper. It may have been renamed, restored or deleted since it had this key.
     ///
     /// The marks do not matter: a former keeper has the only copy until the next one has fetched it.
     pub fn waiting_version(
         &self,
         view: &dyn View,
         (bucket, key): (BucketId, &Bytes),
-    ) -> Found<Option<(VersionPlace, VersionRecord)>> {
+    ) -> Found<Option<(BodyOwner, VersionRecord)>> {
         if keeping(view, bucket)?.is_none() {
             return Ok(None);
         }
-        let at_key = |order| VersionPlace { key: key.clone(), order };
-        let mut places = vec![at_key(self.order)];
-        places.extend(rename::versions_with_body(view, bucket, self.body_of)?);
-        places.extend(query::places(view, bucket, key, None, VERSIONS_MAX)?.into_iter().map(at_key));
-        for place in places {
-            let Some(version) = query::version_at(view, bucket, &place.key, place.order)? else { continue };
-            // Two encrypted multipart uploads of one file have the same ETag, but different data keys.
-            let is_same_body = version.body_of(place.order) == self.body_of;
-            let is_certain = is_same_body
-                || version.seal.is_some()
-                || (version.attributes.encryption.is_none()
-                    && self.part.iter().all(|(_, it)| it.seal.is_none()));
-            let lacks_data = version.body == Body::Elsewhere
-                || (is_same_body && self.dropped_piece(view, &version)?.is_some());
-            if lacks_data && is_certain && (version.summary.etag, version.seal) == (self.etag, self.seal) {
+        for (place, version) in self.matching_versions(view, (bucket, key))? {
+            if version.body == Body::Elsewhere
+                || (version.body_of(place.order()) == self.body_of
+                    && self.dropped_piece(view, &version)?.is_some())
+            {
                 return Ok(Some((place, version)));
             }
         }
         Ok(None)
+    }
+
+    /// Whether the bucket has a keeper, and neither a version nor the trash has a record of this data.
+    pub fn is_removed(&self, view: &dyn View, (bucket, key): (BucketId, &Bytes)) -> Found<bool> {
+        Ok(keeping(view, bucket)?.is_some() && self.matching_versions(view, (bucket, key))?.is_empty())
+    }
+
+    /// The versions of `file` that lack data with this ETag. A restore gives data a new identity, so only their data key can
+    /// show that it is the same.
+    pub fn later_versions(
+        &self,
+        view: &dyn View,
+        (bucket, key): (BucketId, &Bytes),
+        file: Dot,
+    ) -> Found<Vec<(VersionPlace, VersionRecord)>> {
+        let mut found = Vec::new();
+        if keeping(view, bucket)?.is_none() {
+            return Ok(found);
+        }
+        for place in [places_at(view, bucket, key)?, previous::awaited(view, bucket, file)?].concat() {
+            if let Some(version) = query::version_at(view, bucket, &place.key, place.order)?
+                && version.body == Body::Elsewhere
+                && self.has_etag_and_seal(&version)
+            {
+                found.push((place, version));
+            }
+        }
+        Ok(found)
+    }
+
+    /// The records that certainly describe this data. Those in the trash come last.
+    fn matching_versions(
+        &self,
+        view: &dyn View,
+        (bucket, key): (BucketId, &Bytes),
+    ) -> Found<Vec<(BodyOwner, VersionRecord)>> {
+        let mut places = vec![BodyOwner::Version(VersionPlace { key: key.clone(), order: self.order })];
+        places.extend(rename::owners(view, bucket, self.body_of)?);
+        places.extend(places_at(view, bucket, key)?.into_iter().map(BodyOwner::Version));
+        places.extend(query::trashed_at(view, bucket, key, self.order)?.map(|it| BodyOwner::Trashed(it.0)));
+        places.sort_by_key(|place| matches!(place, BodyOwner::Trashed(_)));
+        let mut found = Vec::new();
+        for place in places {
+            let Some(version) = place.version(view, bucket)? else { continue };
+            // Two encrypted multipart uploads of one file have the same ETag, but different data keys.
+            let is_certain = version.body_of(place.order()) == self.body_of
+                || version.seal.is_some()
+                || (version.attributes.encryption.is_none()
+                    && self.part.iter().all(|(_, it)| it.seal.is_none()));
+            if is_certain && self.has_etag_and_seal(&version) {
+                found.push((place, version));
+            }
+        }
+        Ok(found)
+    }
+
+    fn has_etag_and_seal(&self, version: &VersionRecord) -> bool {
+        (version.summary.etag, version.seal) == (self.etag, self.seal)
     }
 
     /// The body or part that the records still name for this data, if the site may have dropped it before it fetched the data again.
@@ -90,15 +166,51 @@ impl ReplicaOf {
     }
 }
 
+fn places_at(view: &dyn View, bucket: BucketId, key: &Bytes) -> Found<Vec<VersionPlace>> {
+    let orders = query::places(view, bucket, key, None, VERSIONS_MAX)?;
+    Ok(orders.into_iter().map(|order| VersionPlace { key: key.clone(), order }).collect())
+}
+
+fn is_known(body: WriteId, rows: &Overlay<'_>) -> Found<bool> {
+    Ok(placement::is_live(rows, body)? || query::garbage_of_write(rows, body)?.is_some())
+}
+
+pub(crate) fn recover_trash_entry(
+    found: &RecoverTrashEntry,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
+    let RecoverTrashEntry { bucket, key, of, details, body } = found;
+    query::unended_rebuild(rows)?.ok_or(Rejection::OutOfTurn)?;
+    let record = query::bucket_by_id(rows, *bucket)?.ok_or(Rejection::NoSuchBucket)?;
+    if is_known(*body, rows)? || !of.is_removed(rows, (*bucket, key))? {
+        return Ok(());
+    }
+    let ReplicaDetails { summary, attributes, lineage } = details.clone();
+    check_attributes(key, &attributes)?;
+    let version = VersionRecord {
+        summary,
+        body: Body::Elsewhere,
+        seal: of.seal,
+        attributes,
+        merge: None,
+        seen: None,
+        lineage,
+    };
+    // The time of its removal is unknown, so restoring the key prefers every other entry.
+    let place = TrashPlace { key: key.clone(), change: 0, order: of.order };
+    rows.put(keys::trash(*bucket, &place), &TrashedVersion { removed: stamps.timestamp(), version });
+    Ok(ShareSet::load(&record, rows)?.note_recovered(key, stamps, rows)?)
+}
+
 pub(crate) fn recover_replica(found: &RecoverReplica, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let RecoverReplica { bucket, key, of, body, copy, .. } = found;
     let rebuild = query::unended_rebuild(rows)?.ok_or(Rejection::OutOfTurn)?;
     let record = query::bucket_by_id(rows, *bucket)?.ok_or(Rejection::NoSuchBucket)?;
     let waiting = of.waiting_version(rows, (*bucket, key))?;
-    let is_known = placement::is_live(rows, *body)? || query::garbage_of_write(rows, *body)?.is_some();
-    let Some((VersionPlace { key, order }, mut version)) = waiting.filter(|_| !is_known) else {
-        return Ok(());
-    };
+    let is_known = is_known(*body, rows)?;
+    let Some((place, mut version)) = waiting.filter(|_| !is_known) else { return Ok(()) };
+    let (key, order) = (place.key().clone(), place.order());
     let (size, seal) =
         of.part.as_ref().map_or((version.summary.size, version.seal), |(_, it)| (it.size, it.seal));
     placement::attach_body(*body, copy, seal.map_or(size, |seal| seal.stored), rows)?;
@@ -127,10 +239,21 @@ pub(crate) fn recover_replica(found: &RecoverReplica, stamps: &mut Stamps, rows:
             cache::end_fill((*bucket, order), fill.node, stamps, rows)?;
         }
     }
-    missing::forget(*bucket, order, stamps, rows)?;
-    Slot::open(&record, &key, rows)?.restate((order, &version), rows);
     let (size, written) = (Some(version.summary.size), Some(version.summary.modified));
-    let finding = Finding { fate: Fate::Completed, bucket: *bucket, key, write: *body, size, written };
+    let fate = match place {
+        BodyOwner::Version(_) => {
+            missing::forget(*bucket, order, stamps, rows)?;
+            Slot::open(&record, &key, rows)?.restate((order, &version), rows);
+            Fate::Completed
+        }
+        BodyOwner::Trashed(place) => {
+            let trashed = query::trashed(rows, *bucket, &place)?.ok_or(Rejection::NoSuchVersion)?;
+            rename::index_trashed_at(*bucket, place.clone(), &version, rows);
+            rows.put(keys::trash(*bucket, &place), &TrashedVersion { version, ..trashed });
+            Fate::Superseded
+        }
+    };
+    let finding = Finding { fate, bucket: *bucket, key, write: *body, size, written };
     Ok(findings::note(rebuild.begun, &finding, rows)?)
 }
 

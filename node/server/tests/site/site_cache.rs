@@ -1,8 +1,10 @@
 //! A site caches the files that it reads from their keeper, and drops a copy only if the keeper has the data.
 
+use std::fs;
+
 use serde_json::{Value, json};
 
-use crate::harness::{Client, Site, noise, wait_for};
+use crate::harness::{Client, Site, files_below, noise, wait_for};
 use crate::one_space::{
     FILES, HOME, SIZE, Space, agree, data, keep, path, state, status, wait_for_data, wait_for_keys,
     wait_until_stored,
@@ -215,6 +217,46 @@ async fn a_rebuilt_keeper_finds_the_uploads_that_their_writer_has_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_rebuilt_keeper_finds_the_uploads_that_were_deleted_or_restored_since_its_backup() {
+    let Space { mut lyon, beijing, alice, visitor } = Space::start().await;
+    let there = &visitor.client;
+    lyon.pause("site-bytes").await;
+    there.put(&path("listed"), data("listed")).await;
+    wait_for_keys(&alice.client, &["jobs/a", "jobs/b", "listed", "thesis/text"]).await;
+    let backup = lyon.back_up().await;
+    lyon.admin("ResumeWork", json!({ "name": "site-bytes" })).await;
+    there.put(&path("overwritten"), data("overwritten")).await;
+    let (deleted, restored) = (put_in_parts(there, "deleted").await, put_in_parts(there, "restored").await);
+    wait_for_files(&beijing, 0, 0).await;
+    there.put(&path("overwritten"), "").await;
+    for key in ["listed", "deleted", "restored"] {
+        there.delete(&path(key)).await;
+    }
+    wait_for_keys(&alice.client, &["jobs/a", "jobs/b", "overwritten", "thesis/text"]).await;
+    visitor.restore(HOME, "restored").await.expect(200);
+    there.move_to(&path("restored"), &path("renamed")).await.expect(201);
+    drop(alice);
+
+    lyon.rebuild(&backup).await;
+    let mut findings = lyon.findings().await;
+
+    findings.retain(|finding| finding != "listed: removed-again object");
+    findings.sort();
+    let trashed = |key| format!("{key}: in-trash superseded");
+    let completed = "renamed: recovered completed".to_owned();
+    assert_eq!(findings, [trashed("deleted"), trashed("listed"), trashed("overwritten"), completed]);
+    lyon.end_hold().await;
+    let here = lyon.client_like(there);
+    wait_for_data(there, "jobs/a", "jobs/a").await;
+    for key in ["listed", "deleted"] {
+        visitor.restore(HOME, key).await.expect(200);
+    }
+    wait_for_data(&here, "listed", "listed").await;
+    assert!(here.get(&path("deleted")).await == deleted);
+    assert!(here.get(&path("renamed")).await == restored);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_rebuilt_keeper_finds_the_files_that_it_had_dropped_and_fetched_again() {
     let Space { lyon, mut beijing, alice, visitor } = Space::start().await;
     beijing.pause("cache-drop").await;
@@ -235,6 +277,51 @@ async fn a_rebuilt_keeper_finds_the_files_that_it_had_dropped_and_fetched_again(
     let there = beijing.client_like(&alice.client);
     wait_for_data(&there, "out/a", "out/a").await;
     assert!(there.get(&path("out/parts")).await == parts);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_found_copy_replaces_one_on_a_back_end_only_if_it_is_intact() {
+    let Space { lyon, mut beijing, alice, visitor } = Space::start().await;
+    let archive = beijing.dir().join("archive");
+    fs::create_dir(&archive).unwrap();
+    beijing.pause("cache-drop").await;
+    let files = [("blob-is-gone", noise("gone", 2 * SIZE)), ("shards-rot", noise("rot", SIZE))];
+    for (key, body) in &files {
+        let put = visitor.client.s3("PUT", &path(key)).header("x-amz-storage-class", "GLACIER");
+        put.body(body).await.expect(200);
+    }
+    drop(visitor);
+    beijing.admin("AddBackend", json!({ "name": "archive", "address": { "directory": archive } })).await;
+    beijing.admin("SetClass", json!({ "class": "GLACIER", "backend": "archive" })).await;
+    wait_for("both files have moved", async || {
+        beijing.admin("ListBackends", json!({})).await["backends"][0]["blobs"] == 2
+            && beijing.admin("GetPlacement", json!({})).await["moves"]["settled"] == true
+    })
+    .await;
+    let backup = beijing.back_up().await;
+    beijing.pause("move").await;
+    beijing.admin("ResumeWork", json!({ "name": "cache-drop" })).await;
+    wait_for_files(&beijing, 0, 0).await;
+    lyon.admin("MoveKeeper", json!({ "bucket": HOME, "to": "beijing" })).await;
+    wait_for_files(&lyon, 0, 0).await;
+    let blobs = files_below(&archive).into_iter();
+    fs::remove_file(blobs.max_by_key(|blob| blob.metadata().unwrap().len()).unwrap()).unwrap();
+    for file in beijing.paths_of_shards() {
+        let mut shard = fs::read(&file).unwrap();
+        if shard.windows(10).any(|name| name == b"shards-rot") {
+            let middle = shard.len() / 2;
+            shard[middle] ^= 1;
+            fs::write(file, shard).unwrap();
+        }
+    }
+
+    beijing.rebuild(&backup).await;
+    let findings = beijing.findings().await;
+
+    assert!(findings.contains(&"shards-rot: not-stored failed".to_owned()), "{findings:?}");
+    for (key, body) in &files {
+        assert!(beijing.client_like(&alice.client).get(&path(key)).await == *body, "{key}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,9 +3,11 @@
 
 use bytes::Bytes;
 use mucura_chunks::NOTE_BYTES_MAX;
-use mucura_metadata::search::{self, KeyState, ReplicaOf, UploadEnd};
-use mucura_metadata::{Attributes, DecodeError, FIRST_LEVEL, Record, Version, decode, encode, hold};
-use mucura_types::{Timestamp, WriteId};
+use mucura_metadata::search::{self, KeyState, ReplicaDetails, ReplicaOf, UploadEnd};
+use mucura_metadata::{
+    Attributes, DecodeError, FIRST_LEVEL, PartRecord, Record, Version, VersionRecord, decode, encode, hold,
+};
+use mucura_types::{Order, Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,9 +24,22 @@ pub(crate) struct BodyNote {
     /// From format version 15, which alone has the next field too.
     pub(crate) key_state: Option<KeyState>,
     pub(crate) part: Option<PartNote>,
-    /// The version of another site whose data this is. It is stored as [`BodyOf::Replica`].
+    /// Stored as [`BodyOf::DetailedReplica`] or [`BodyOf::Replica`].
     #[serde(skip)]
-    pub(crate) replica: Option<Box<ReplicaOf>>,
+    pub(crate) replica: Option<Box<Replica>>,
+}
+
+/// The version of another site to which a body belongs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Replica {
+    pub(crate) of: ReplicaOf,
+    pub(crate) details: Option<ReplicaDetails>,
+}
+
+impl Replica {
+    pub(crate) fn new(version: (Order, &VersionRecord), part: Option<(u16, PartRecord)>) -> Box<Self> {
+        Box::new(Self { of: ReplicaOf::new(version, part), details: Some(ReplicaDetails::new(version.1)) })
+    }
 }
 
 /// What a part, or a moved copy of one, needs to be assembled with the others.
@@ -104,6 +119,8 @@ pub(crate) enum BodyOf {
     },
     /// The stored form of `OtherSite`, or of `Moved` for this body, together with [`BodyNote::replica`]. From format version 15.
     Replica(Box<ReplicaOf>, Option<WriteId>),
+    /// As `Replica`, with what the version needs to enter the trash.
+    DetailedReplica(Box<ReplicaOf>, Option<WriteId>, Box<ReplicaDetails>),
 }
 
 impl BodyNote {
@@ -126,7 +143,11 @@ impl BodyNote {
     pub(crate) fn encode(&self) -> Bytes {
         if let Some(replica) = self.replica.clone() {
             let moved = if let BodyOf::Moved { body, .. } = self.of { Some(body) } else { None };
-            return Self { of: BodyOf::Replica(replica, moved), replica: None, ..self.clone() }.encode();
+            let of = match replica.details {
+                Some(details) => BodyOf::DetailedReplica(Box::new(replica.of), moved, Box::new(details)),
+                None => BodyOf::Replica(Box::new(replica.of), moved),
+            };
+            return Self { of, replica: None, ..self.clone() }.encode();
         }
         let format_version = match (self.key_state, self.after) {
             (Some(_), _) => search::FORMAT_VERSION,
@@ -134,25 +155,32 @@ impl BodyNote {
             (None, None) => FIRST_LEVEL,
         };
         let whole = encode(self, format_version);
-        let Some(Attributes { encryption, lock, .. }) =
-            self.attributes().filter(|_| whole.len() > NOTE_BYTES_MAX).cloned()
-        else {
+        if whole.len() <= NOTE_BYTES_MAX {
             return whole.into();
-        };
-        let (mut note, short) = (self.clone(), Attributes { encryption, lock, ..Attributes::default() });
-        match (&mut note.of, &mut note.part) {
-            (BodyOf::Object(attributes) | BodyOf::Moved { attributes: Some(attributes), .. }, _)
-            | (_, Some(PartNote { attributes, .. })) => *attributes = short,
-            _ => {}
         }
+        let mut note = self.clone();
+        let attributes = match (&mut note.of, &mut note.part) {
+            (BodyOf::DetailedReplica(_, _, details), _) => &mut details.attributes,
+            (BodyOf::Object(attributes) | BodyOf::Moved { attributes: Some(attributes), .. }, _)
+            | (_, Some(PartNote { attributes, .. })) => attributes,
+            _ => return whole.into(),
+        };
+        let Attributes { encryption, lock, .. } = std::mem::take(attributes);
+        *attributes = Attributes { encryption, lock, ..Attributes::default() };
         encode(&note, format_version).into()
     }
 
     pub(crate) fn decode(note: &[u8]) -> Result<Self, DecodeError> {
         let note: Self = decode(note)?;
-        let BodyOf::Replica(replica, moved) = note.of else { return Ok(note) };
+        let (replica, moved) = match note.of {
+            BodyOf::Replica(of, moved) => (Replica { of: *of, details: None }, moved),
+            BodyOf::DetailedReplica(of, moved, details) => {
+                (Replica { of: *of, details: Some(*details) }, moved)
+            }
+            _ => return Ok(note),
+        };
         let of = moved.map_or(BodyOf::OtherSite, |body| BodyOf::Moved { body, attributes: None });
-        Ok(Self { of, replica: Some(replica), ..note })
+        Ok(Self { of, replica: Some(Box::new(replica)), ..note })
     }
 }
 
@@ -162,7 +190,7 @@ mod tests {
 
     #[test]
     fn the_additions_of_format_version_15_keep_their_bytes() {
-        mucura_recorded::replay!("store", Postcard: PartNote, KeyState, ReplicaOf);
+        mucura_recorded::replay!("store", Postcard: PartNote, KeyState, ReplicaOf, ReplicaDetails);
     }
 
     #[test]

@@ -35,7 +35,7 @@ impl Objects {
     async fn must_be_on_drives(&self, label: &Label) -> Result<bool, StoreError> {
         let bucket = label.bucket;
         match &label.note.part {
-            None => Ok(label.note.replica.as_ref().is_some_and(|of| of.part.is_some())),
+            None => Ok(label.note.replica.as_ref().is_some_and(|it| it.of.part.is_some())),
             // Without the short end of a large file, its other parts are of no use.
             Some(part) if part.number > 1 => Ok(true),
             // Unlike a small object, a part does not reach other sites with its record. Any replicated bucket may get a keeper.

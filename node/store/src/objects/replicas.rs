@@ -15,7 +15,7 @@ use mucura_metadata::hold::{Hold, HoldCause, hold};
 use mucura_metadata::keeping::KeepingRefusal;
 use mucura_metadata::placement::current_copy;
 use mucura_metadata::replicas::{DamagedBody, is_damaged};
-use mucura_metadata::search::{self, ReplicaOf};
+use mucura_metadata::search;
 use mucura_metadata::{
     Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, ExecuteError, FillCache, Lag,
     Origin, PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
@@ -26,7 +26,7 @@ use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId, WriteId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use crate::body::note::BodyOf;
+use crate::body::note::{BodyOf, Replica};
 use crate::body::remote::{Location, NOT_SENT};
 use crate::body::request_body::{Body as RequestBody, BodySize};
 use crate::body::write::BODY_PURPOSE;
@@ -476,7 +476,7 @@ impl Store {
             let (record, format_version) = self.metadata().look_up(read).await?;
             let record = record.ok_or(Rejection::NoSuchVersion)?;
             if format_version >= search::FORMAT_VERSION {
-                note.replica = Some(Box::new(ReplicaOf::new((order, &record), sent.part.clone())));
+                note.replica = Some(Replica::new((order, &record), sent.part.clone()));
             }
             let class = self.objects().placed_class(move |_| Ok(record.summary.storage_class)).await?;
             let label = Label { bucket, owner, key: text(&key)?.to_owned(), note, class };

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use futures_util::StreamExt as _;
 use mucura_metadata::imports::{self, ImportState};
 use mucura_metadata::placement::is_live;
-use mucura_metadata::search::{Doubt, Fate, Finding, ReplicaOf, versions_since};
+use mucura_metadata::search::{Doubt, Fate, Finding, versions_since};
 use mucura_metadata::{
-    Attributes, Body, ETag, EncryptionMethod, ExecuteError, FoundData, NoteFindings, PartRecord,
-    RecoverReplica, Rejection, Seal, VersionRecord, View, is_incomplete, rebuild, recovery,
+    Attributes, Body, ETag, EncryptionMethod, ExecuteError, FoundData, NoteFindings, PartRecord, Rejection,
+    Seal, VersionRecord, View, is_incomplete, rebuild, recovery,
 };
 use mucura_s3_wire::checksum::{BodyHasher, BodyPlan};
 use mucura_types::{Order, SiteId};
@@ -108,7 +108,7 @@ pub(super) fn versions_like(
         let (summary, was_lost) = (&version.summary, order.site == own && lost.contains(&order.sequence));
         !summary.delete_marker
             && match note.of {
-                BodyOf::OtherSite | BodyOf::Replica(..) => {
+                BodyOf::OtherSite | BodyOf::Replica(..) | BodyOf::DetailedReplica(..) => {
                     order.site != own || (is_import && note.size == Some(summary.size))
                 }
                 BodyOf::Moved { .. } => version.content_written() == note.begun,
@@ -156,17 +156,12 @@ impl ShardFinder {
                 label.note.attributes().is_some() && imports::is_importing(view, label.bucket)?;
             let is_incomplete = awaits_import || is_incomplete(view, label.bucket)?;
             let was_sent_again = was_sent_again(view, own, &label)?;
-            let is_awaited = match &label.note.replica {
-                Some(of) => of.waiting_version(view, (label.bucket, &label.key.clone().into()))?.is_some(),
-                None => false,
-            };
-            let state = [is_live(view, origin)?, is_incomplete, was_sent_again, is_awaited];
+            let state = [is_live(view, origin)?, is_incomplete, was_sent_again];
             Ok((state, obstacle_of_moved(view, &label, was_sent_again)?))
         };
-        let ([is_known, is_incomplete, was_sent_again, is_awaited], of_moved) =
-            self.metadata.scan(read).await?;
+        let ([is_known, is_incomplete, was_sent_again], of_moved) = self.metadata.scan(read).await?;
         let part = body.part(self.part_bytes_max);
-        let replica = body.label.note.replica.clone().filter(|_| is_awaited && body.is_whole());
+        let replica = self.replica_use(body).await?;
         let fate = match obstacle(body, part.is_some()).or(of_moved).filter(|_| replica.is_none()) {
             _ if is_known => return Ok(Attempt::Done),
             _ if is_incomplete => return Ok(Attempt::Later),
@@ -174,7 +169,7 @@ impl ShardFinder {
             Some(fate) => fate,
             None => {
                 let stored = match (replica, part) {
-                    (Some(of), _) => Box::pin(self.store_replica(body, *of)).await,
+                    (Some(replica), _) => Box::pin(self.store_replica(body, replica)).await,
                     (None, Some(part)) => Box::pin(self.store_part(body, part)).await,
                     (None, None) => Box::pin(self.store_body(body)).await,
                 };
@@ -196,16 +191,6 @@ impl ShardFinder {
         tracing::info!(%bucket, %key, ?fate, "data that is newer than the metadata copy was found and not stored");
         let command = NoteFindings { findings: vec![finding] };
         self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
-    }
-
-    async fn store_replica(&self, found: &FoundBody, of: ReplicaOf) -> Result<(), StoreError> {
-        let (gateway, copy) = (&self.metadata.gateway, self.copy_in_place(found).await?);
-        let deadline = Instant::now() + PROPOSE_TIMEOUT;
-        let (bucket, key) = (found.label.bucket, found.label.key.clone().into());
-        let upload = gateway.session(deadline).await?.next_write();
-        gateway
-            .repeatable(RecoverReplica { bucket, key, of, body: found.origin(), copy, upload }, deadline)
-            .await
     }
 
     async fn store_body(&self, body: &FoundBody) -> Result<(), StoreError> {

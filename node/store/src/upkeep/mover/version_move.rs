@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mucura_metadata::placement::{Destination, MoveKey, is_live};
-use mucura_metadata::search::{self, KeyState, ReplicaOf, UploadEnd};
+use mucura_metadata::search::{self, KeyState, UploadEnd};
 use mucura_metadata::{
     Attributes, Body, ExecuteError, NoteDamage, Rejection, VersionRecord, View, format_version, hold,
     rebuild, replicas, trashed_at, version_at,
@@ -14,7 +14,7 @@ use mucura_types::Timestamp;
 use tokio::time::{Instant, sleep_until};
 
 use crate::body::moving::BodyToMove;
-use crate::body::note::{BodyNote, BodyOf, PartNote};
+use crate::body::note::{BodyNote, BodyOf, PartNote, Replica};
 use crate::body::reader::first_bytes;
 use crate::body::write::key_state;
 use crate::chunk_io::write::Label;
@@ -201,8 +201,7 @@ impl VersionMover {
             _ => None,
         };
         let has_notes = self.objects.metadata.topology.last().format_version >= search::FORMAT_VERSION;
-        let replica = (has_notes && !is_own)
-            .then(|| Box::new(ReplicaOf::new((item.order, version), piece.part.clone())));
+        let replica = (has_notes && !is_own).then(|| Replica::new((item.order, version), piece.part.clone()));
         let note = BodyNote {
             begun: version.content_written(),
             size: Some(piece.size),

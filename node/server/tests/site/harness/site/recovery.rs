@@ -27,7 +27,7 @@ impl Site {
     }
 
     /// The files on the drives that hold one shard each.
-    fn paths_of_shards(&self) -> impl Iterator<Item = PathBuf> {
+    pub(crate) fn paths_of_shards(&self) -> impl Iterator<Item = PathBuf> {
         let drives = self.settings[0].storage.drives.iter();
         let files = drives.flat_map(|drive| files_below(&drive.join("shards")));
         files.filter(|file| file.metadata().is_ok_and(|it| it.len() > 100_000) && !is_segment(file))
