@@ -134,7 +134,8 @@ impl Sites {
         node: NodeId,
         after: Option<Place>,
     ) -> Result<(Option<Place>, u64, Vec<Difference>), SitesError> {
-        let begun = self.now();
+        // The wall clock may jump, and a version whose deletion is on its way would then come back.
+        let mut begun = Instant::now();
         let mut suspects: Option<BTreeMap<Place, (Option<Hash>, Option<Hash>)>> = None;
         for look in 0..LOOKS {
             let own = self.range(bucket, after.clone(), None).await?;
@@ -156,8 +157,13 @@ impl Sites {
                     }
                 };
                 // A third site may have removed it, of which only one of the two has heard.
-                let passed = self.now().since_ms(begun);
-                let is_settled = [own.in_step_ms, theirs.in_step_ms]
+                let ages = [own.in_step_ms, theirs.in_step_ms];
+                // A time in the future looks recent once the clock has reached it.
+                if ages.contains(&Some(u64::MAX)) {
+                    begun = Instant::now();
+                }
+                let passed = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+                let is_settled = ages
                     .into_iter()
                     .all(|ago| ago.is_some_and(|ago| passed.saturating_sub(ago) > SETTLED_MS));
                 if left.is_empty() || is_settled {
