@@ -62,7 +62,14 @@ impl Sites {
         let mut last = CallError::Unreachable { reason: "the site advertises no node".to_owned() };
         for node in in_turn(peer, *order).map(|node| NodeId::at_site(site, node)) {
             match self.mesh().call(node, LACKS_BODY, request.clone(), Instant::now() + ANSWER).await {
-                Ok(answer) => return decode(&answer),
+                Ok(answer) => {
+                    let lacks_body = decode(&answer)?;
+                    // A site that has started from old metadata may have the only copy on its own drives.
+                    if lacks_body && self.read(move |view| keeping(view, bucket)).await?.is_some() {
+                        self.check_for_rollback(site, node).await?;
+                    }
+                    return Ok(lacks_body);
+                }
                 Err(error) => last = error,
             }
         }

@@ -12,7 +12,10 @@ use mucura_types::{NodeId, SiteId, Timestamp};
 use tokio::time::Instant;
 
 use crate::error::SitesError;
-use crate::protocol::{AskOwnDirectory, OWN_DIRECTORY, OwnDirectory, ROOM_MAX, decode, encode};
+use crate::protocol::{
+    AskDirectory, AskOwnDirectory, DIRECTORY, DirectoryNews, OWN_DIRECTORY, OwnDirectory, ROOM_MAX, decode,
+    encode,
+};
 use crate::share::ANSWER;
 use crate::sites::Sites;
 
@@ -61,6 +64,15 @@ impl Sites {
             (None, true) => Err(SitesError::Recovering),
             (None, false) => Ok(()),
         }
+    }
+
+    /// Fails if `peer` has heard of a change that this site lacks, and then starts the recovery.
+    pub(crate) async fn check_for_rollback(&self, peer: SiteId, node: NodeId) -> Result<(), SitesError> {
+        let followed = self.read(move |view| followed_directory(view, peer)).await?;
+        let request = encode(&AskDirectory { followed, wait_ms: 0, room: ROOM_MAX });
+        let response = self.mesh().call(node, DIRECTORY, request, Instant::now() + 4 * ANSWER).await;
+        let news: DirectoryNews = decode(&response.map_err(SitesError::Unreachable)?)?;
+        self.check_whole(news.acknowledged.into_iter().collect()).await
     }
 
     /// Takes back what another site knows of this one's users, access keys and buckets, if that is needed.
