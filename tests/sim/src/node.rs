@@ -243,7 +243,10 @@ impl Machine {
         }
         let newest = copies.into_iter().max_by_key(SiteCopy::recency);
         let copy = newest.ok_or_else(|| MemberError::Rebuild("there is no metadata copy".to_owned()))?;
-        copy.rebuild(&self.runtime, self.record.clone(), dir, StoreKind::Memory, &kept).await
+        // A node that began at an earlier format version has been upgraded by now.
+        let mut record = self.record.clone();
+        record.software.level = LEVEL;
+        copy.rebuild(&self.runtime, record, dir, StoreKind::Memory, &kept).await
     }
 
     async fn join(&self, dir: &NodeDir, token: &str) -> Result<Papers, MemberError> {

@@ -290,9 +290,9 @@ impl SiteClient {
             Reply::Done => Ok(()),
             other => Err(format!("answered {other:?}")),
         };
-        let site = site_name(self.shape.sites() - 1);
-        let older =
-            self.shape.has_older_peer.then_some(Rejection::Keeping(KeepingRefusal::NotAgreed { site }));
+        // The bucket then went to all sites whole, without waiting for the arrival of their consent.
+        let sites = (1..self.shape.sites()).filter(|_| self.shape.has_older_peer).map(site_name);
+        let older = Vec::from_iter(sites.map(|site| Rejection::Keeping(KeepingRefusal::NotAgreed { site })));
         match history.ask(at, &begun, ask, wanted, &self.no(older.as_slice())).await {
             Ok(()) => {
                 history.close(&begun, true, "done");

@@ -25,6 +25,18 @@ impl Tenants {
         self.ask(node, TenantAsk::Storage(user, ask)).await
     }
 
+    /// With one space, a takeover may have moved the home of a personal bucket.
+    async fn store_at_home(&self, user: &'static str, ask: StorageAsk) -> Result<(), String> {
+        let mut errors = Vec::new();
+        for site in 0..self.sites.len() {
+            match self.store(self.nodes(site)[0], user, ask).await {
+                Ok(_) => return Ok(()),
+                Err(why) => errors.push(why),
+            }
+        }
+        Err(errors.join("; "))
+    }
+
     /// Repeats a request at the first site until it succeeds.
     async fn insist(&self, user: &'static str, ask: StorageAsk) -> Result<Vec<String>, String> {
         self.console
@@ -152,7 +164,8 @@ impl Tenants {
             self.console.history.coverage.count(OPERATIONS[6]);
         }
         for user in [CLEANER, LATE_RUNAWAY] {
-            self.insist(user, StorageAsk::EndTrashPeriod).await?;
+            let end = || self.store_at_home(user, StorageAsk::EndTrashPeriod);
+            self.console.until(&format!("the trash period of {user} has ended"), end).await?;
         }
         if self.sites.len() == 1 {
             self.insist(RUNAWAY, StorageAsk::EndTrashPeriod).await?;
