@@ -4,6 +4,7 @@
 
 use bytes::Bytes;
 use futures_util::StreamExt as _;
+use mucura_metadata::rename::BodyOwner;
 use mucura_metadata::search::{ReplicaDetails, ReplicaOf};
 use mucura_metadata::{Attributes, Body, RecoverReplica, RecoverTrashEntry, View};
 use mucura_types::BucketId;
@@ -47,8 +48,7 @@ impl ShardFinder {
             ))
         };
         let (waiting, later, is_removed) = self.metadata.scan(read).await?;
-        let is_live =
-            waiting.as_ref().is_some_and(|(place, _)| later.iter().any(|it| it.0.order == place.order()));
+        let is_live = matches!(waiting, Some((BodyOwner::Version(_), _)));
         // A restored file comes before its own entry in the trash.
         if let Some(details) = details.as_ref().filter(|_| !is_live) {
             for (place, version) in later {
