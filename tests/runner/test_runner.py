@@ -57,7 +57,7 @@ suite_seeds() { check true; }
 
 WAITING_SUITE = """
 mkfifo ignored/meeting
-suite_sites() { timeout 60 cat ignored/meeting && dd if=/dev/zero of=/dev/null count=1M && touch ignored/ended; }
+suite_sites() { timeout 60 cat ignored/meeting && seq 100000000 >/dev/null && touch ignored/ended; }
 suite_sim() { echo hello >ignored/meeting; wait_for_suite sites; check test -e ignored/ended; }
 """
 

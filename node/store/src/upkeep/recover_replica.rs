@@ -6,11 +6,12 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use mucura_metadata::rename::BodyOwner;
 use mucura_metadata::search::{ReplicaDetails, ReplicaOf};
-use mucura_metadata::{Attributes, Body, RecoverReplica, RecoverTrashEntry, View};
+use mucura_metadata::{Attributes, RecoverReplica, RecoverTrashEntry, View};
 use mucura_types::BucketId;
 use tokio::time::Instant;
 
 use crate::body::note::Replica;
+use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::upkeep::find_shards::{PROPOSE_TIMEOUT, ShardFinder};
 use crate::upkeep::found_bodies::FoundBody;
@@ -62,7 +63,7 @@ impl ShardFinder {
             }
         }
         let state = match (waiting, details) {
-            (Some((_, version)), _) if version.body == Body::Elsewhere => VersionState::WithoutData,
+            (Some((_, version)), _) if !Location::of(&version.body).is_held() => VersionState::WithoutData,
             (Some(_), _) => VersionState::InDoubt,
             (None, Some(details)) if is_removed => VersionState::Removed(Box::new(details)),
             (None, _) => return Ok(None),
