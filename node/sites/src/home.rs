@@ -182,16 +182,29 @@ impl Sites {
     pub(crate) async fn wait_for_confirmation(&self, home: SiteId, name: &str) -> Result<String, SitesError> {
         // This node may lag behind what was committed.
         self.inner().consensus.linearize(ANSWER).await?;
-        let (own, change) = (self.inner().site, self.read(last_directory_change).await?);
-        let deadline = Instant::now() + CONFIRMATION_WAIT;
-        while self.read(move |view| acknowledged(view, Scope::Directory, home)).await?.context.last(own)
+        let change = self.read(last_directory_change).await?;
+        if !self.wait_until_received(home, change, Instant::now() + CONFIRMATION_WAIT).await? {
+            return Err(SitesError::NotConfirmed { site: name.to_owned() });
+        }
+        Ok(name.to_owned())
+    }
+
+    /// Whether `peer` has applied this site's directory up to the number `change` before the deadline.
+    pub(crate) async fn wait_until_received(
+        &self,
+        peer: SiteId,
+        change: u64,
+        deadline: Instant,
+    ) -> Result<bool, SitesError> {
+        let own = self.inner().site;
+        while self.read(move |view| acknowledged(view, Scope::Directory, peer)).await?.context.last(own)
             < change
         {
             if Instant::now() >= deadline {
-                return Err(SitesError::NotConfirmed { site: name.to_owned() });
+                return Ok(false);
             }
             sleep(REST).await;
         }
-        Ok(name.to_owned())
+        Ok(true)
     }
 }

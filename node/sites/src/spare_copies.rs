@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use mucura_metadata::cache::{
     HoldsRequest, SpareCopy, abandoned_fills, cache_size, copies_by_time, held_versions, holds_request,
 };
-use mucura_metadata::{DropBodies, EndFill, Rejection, View, site_clock};
+use mucura_metadata::{AdvanceSequence, DropBodies, EndFill, Rejection, View, site_clock};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{BucketId, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -165,12 +165,22 @@ impl Sites {
         self.check_shared(request.bucket, peer).await?;
         // This node may not know yet that its site has stopped being the keeper.
         self.inner().consensus.linearize(ANSWER).await?;
-        let held = match self.scan(move |view| held_versions(view, own, &request)).await? {
-            Some(versions) => {
-                Some(self.inner().store.verify_versions(versions, Instant::now() + VERIFY_TIMEOUT).await?)
-            }
-            None => None,
+        let Some(versions) = self.scan(move |view| held_versions(view, own, &request)).await? else {
+            return Ok(encode(&None::<Vec<bool>>));
         };
-        Ok(encode(&held))
+        let (deadline, has_any) = (Instant::now() + VERIFY_TIMEOUT, versions.iter().any(Option::is_some));
+        let announce = async { if has_any { self.announce_state(peer, deadline).await } else { Ok(true) } };
+        let (held, is_announced) =
+            join(self.inner().store.verify_versions(versions, deadline), announce).await;
+        Ok(encode(&is_announced?.then_some(held?)))
+    }
+
+    /// Whether `peer` has received a change that is later than all that this site has stored. Fetching data is no change, so the
+    /// peer could otherwise not reveal a rollback to metadata that lacks the only copy of a file.
+    async fn announce_state(&self, peer: SiteId, deadline: Instant) -> Result<bool, SitesError> {
+        self.propose(AdvanceSequence).await?;
+        self.inner().consensus.linearize(ANSWER).await?;
+        let change = self.read(site_clock).await?.sequence;
+        self.wait_until_received(peer, change, deadline).await
     }
 }

@@ -169,6 +169,8 @@ pub(crate) fn drop_bodies(command: &DropBodies, stamps: &mut Stamps, rows: &Over
             }
             SpareState::Cached | SpareState::Unconfirmed { .. } => {
                 make_far(copy, version, stamps, rows)?;
+                // Other sites then reveal a rollback to metadata that still counts on this copy.
+                stamps.end_change();
                 continue;
             }
         };

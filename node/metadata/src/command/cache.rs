@@ -37,6 +37,13 @@ commands! {
             number: 168, since: 15, reply: (),
             decide: |c, cx| cache::forget_dropped(&c.copies, cx.stamps, cx.rows),
         }
+        AdvanceSequence {
+            number: 171, since: 15, reply: (),
+            decide: |_, cx| {
+                cx.stamps.end_change();
+                Ok(())
+            },
+        }
     }
 }
 
@@ -86,3 +93,7 @@ pub struct DropBodies {
 pub struct ForgetDropped {
     pub copies: Vec<SpareCopy>,
 }
+
+/// Counts as a change of the site without changing anything. A site that has received it reveals a rollback to any earlier state.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AdvanceSequence;

@@ -418,6 +418,22 @@ async fn a_keeper_whose_metadata_is_rolled_back_searches_its_drives_before_it_gi
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_keeper_that_has_only_fetched_data_since_its_snapshot_notices_a_rollback() {
+    let Space { mut lyon, beijing, alice, visitor } = Space::start().await;
+    drop(alice);
+    let snapshot = lyon.take_snapshot().await;
+    beijing.set("storage.gc_grace_s", 0).await;
+    visitor.client.put(&path("visit"), data("visit")).await;
+    wait_for("the writer's drives are empty", async || beijing.shard_files() == 0).await;
+
+    lyon.roll_back_metadata(&snapshot).await;
+
+    wait_for_data(&visitor.client, "visit", "visit").await;
+    assert_eq!(lyon.findings().await, ["visit: recovered completed"]);
+    assert_eq!(lyon.admin("ListLosses", json!({})).await["objects"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_site_whose_metadata_is_rolled_back_does_not_count_on_the_copies_that_it_has_dropped() {
     let Space { lyon, mut beijing, alice, visitor } = Space::start().await;
     beijing.pause("cache-drop").await;
@@ -427,10 +443,12 @@ async fn a_site_whose_metadata_is_rolled_back_does_not_count_on_the_copies_that_
     let snapshot = beijing.take_snapshot().await;
     beijing.admin("ResumeWork", json!({ "name": "cache-drop" })).await;
     beijing.set("storage.gc_grace_s", 0).await;
-    // Lyon reveals the rollback by this change.
-    beijing.client_like(&alice.client).put(&path("small"), "").await;
-    wait_for_keys(&alice.client, &["jobs/a", "jobs/b", "out/a", "small", "thesis/text"]).await;
     wait_for("the drives are empty", async || beijing.shard_files() == 0).await;
+    // Lyon confirms this file only after another exchange with Beijing, by which it learns of the first drop.
+    keep(&alice, "thesis", true).await;
+    wait_for_files(&beijing, 1, 0).await;
+    keep(&alice, "thesis", false).await;
+    wait_for("the drives are empty again", async || beijing.shard_files() == 0).await;
 
     beijing.roll_back_metadata(&snapshot).await;
 
