@@ -52,13 +52,14 @@ def defined_metrics() -> list[Metric]:
 
 
 def test_the_page_of_commands_lists_every_command_once() -> None:
-    names = surface.of_programs()
-    commands = {name.removeprefix("command ") for name in names if name.startswith("command ")}
-    groups = {command.rpartition(" ")[0] for command in commands}
-    listed = re.findall(
-        r"^\| (?:`mucura[^`]*`, )?`(mucura[^`]*)` \|", (PAGES / "commands.md").read_text(), re.M
-    )
-    assert sorted(listed) == sorted(commands - groups)
+    """Subcommands are left to `--help` and the man pages."""
+    names = [name.split() for name in surface.of_programs()]
+    commands = [f"{words[1]} {words[2]}" for words in names if words[0] in ("command", "alias") and words[2:]]
+    listed = []
+    for section in (PAGES / "commands.md").read_text().split("\n## ")[1:]:
+        for cell in re.findall(r"^\| [A-Z\[].* \| (`[a-z-]+`(?:, `[a-z-]+`)*) \|$", section, re.M):
+            listed += [f"{section.split()[0]} {name}" for name in re.findall(r"[a-z-]+", cell)]
+    assert sorted(listed) == sorted(set(commands))
 
 
 def test_the_page_of_metrics_lists_every_metric_once_with_its_type_and_labels() -> None:
