@@ -420,15 +420,23 @@ async fn a_keeper_whose_metadata_is_rolled_back_searches_its_drives_before_it_gi
 #[tokio::test(flavor = "multi_thread")]
 async fn a_keeper_that_has_only_fetched_data_since_its_snapshot_notices_a_rollback() {
     let Space { mut lyon, beijing, alice, visitor } = Space::start().await;
+    // These jobs would make other changes at Lyon, and so would the folder records of a personal bucket.
+    for job in ["key-use", "home-quotas"] {
+        tokio::join!(lyon.pause(job), beijing.pause(job));
+    }
+    alice.client.create_bucket("plain").await;
     drop(alice);
-    let snapshot = lyon.take_snapshot().await;
+    wait_for("the bucket has arrived", async || visitor.client.s3("GET", "/plain").await.status == 200).await;
+    let snapshot = lyon.take_live_snapshot();
     beijing.set("storage.gc_grace_s", 0).await;
-    visitor.client.put(&path("visit"), data("visit")).await;
+    visitor.client.put("/plain/visit", data("visit")).await;
     wait_for("the writer's drives are empty", async || beijing.shard_files() == 0).await;
 
     lyon.roll_back_metadata(&snapshot).await;
 
-    wait_for_data(&visitor.client, "visit", "visit").await;
+    let read = async || visitor.client.s3("GET", "/plain/visit").await;
+    wait_for("the keeper serves or has removed the file", async || read().await.status != 503).await;
+    assert!(read().await.expect(200).bytes() == data("visit"));
     assert_eq!(lyon.findings().await, ["visit: recovered completed"]);
     assert_eq!(lyon.admin("ListLosses", json!({})).await["objects"], json!([]));
 }
@@ -440,7 +448,7 @@ async fn a_site_whose_metadata_is_rolled_back_does_not_count_on_the_copies_that_
     visitor.client.put(&path("out/a"), data("out/a")).await;
     wait_for("the keeper has it", async || state(&lyon).await["stored_bytes"] == 4 * SIZE).await;
     drop(visitor);
-    let snapshot = beijing.take_snapshot().await;
+    let snapshot = beijing.take_live_snapshot();
     beijing.admin("ResumeWork", json!({ "name": "cache-drop" })).await;
     beijing.set("storage.gc_grace_s", 0).await;
     wait_for("the drives are empty", async || beijing.shard_files() == 0).await;

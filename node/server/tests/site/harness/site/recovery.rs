@@ -148,6 +148,21 @@ impl Site {
         snapshot
     }
 
+    /// Copies the directory of the running node for `roll_back_metadata`. A restart would count as a change of the site.
+    pub(crate) fn take_live_snapshot(&mut self) -> PathBuf {
+        let (snapshot, node_dir) = (self.new_dir(), self.node_dir());
+        for file in files_below(&node_dir) {
+            let relative = file.strip_prefix(&node_dir).unwrap();
+            // These change during the copy. The node rebuilds its state store from the log.
+            if !["drive1", "drive2", "meta/state"].iter().any(|folder| relative.starts_with(folder)) {
+                fs::create_dir_all(snapshot.join(relative).parent().unwrap()).unwrap();
+                fs::copy(&file, snapshot.join(relative)).unwrap();
+            }
+        }
+        ["drive1", "drive2"].iter().for_each(|drive| fs::create_dir(snapshot.join(drive)).unwrap());
+        snapshot
+    }
+
     /// Runs the node from a snapshot, which gets the state that the node had.
     pub(crate) async fn swap_with(&mut self, snapshot: &Path) {
         self.stop_node(0).await;
