@@ -22,7 +22,7 @@ TIME_LIMIT_S = 600
 # Many tests wait for timeouts and disks, so more of them run at a time than there are processors.
 THREADS = "4"
 # These programs mostly wait for elections and timeouts, and would end a run with idle processors.
-THREADS_BY_PROGRAM = {"node/member/tests/site/main.rs": "12", "node/server/tests/site/main.rs": "6"}
+THREADS_BY_PROGRAM = {"node/member/tests/site/main.rs": "12", "node/server/tests/site/main.rs": "10"}
 
 
 @dataclass(frozen=True)
