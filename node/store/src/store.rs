@@ -27,7 +27,7 @@ use crate::error::StoreError;
 use crate::gateway::Gateway;
 use crate::objects::Objects;
 use crate::shards::{Keeper, METHODS, ShardClient};
-use crate::site::drives::{LocalDrives, ServeDrives};
+use crate::site::drives::{DirClaims, LocalDrives, ServeDrives};
 use crate::site::fetches::Fetches;
 use crate::site::health::HealthBoard;
 use crate::site::metadata::SiteMetadata;
@@ -206,6 +206,7 @@ impl Store {
         });
         let drives = Arc::new(LocalDrives {
             problem: std::sync::Mutex::default(),
+            claims: DirClaims::default(),
             metadata: metadata.clone(),
             runtime: runtime.clone(),
             mesh: mesh.clone(),

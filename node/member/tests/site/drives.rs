@@ -7,7 +7,7 @@ use mucura_log_check::ExpectedError;
 use mucura_store::DriveServiceState;
 use mucura_types::{DriveId, SiteId};
 
-use crate::harness::{Plan, Site, bytes, wait_for};
+use crate::harness::{Plan, Site, bytes, deadline, wait_for};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -74,5 +74,47 @@ async fn a_drive_of_another_site_with_the_same_number_is_no_replacement() {
     assert_eq!(site.drive_dir(DriveId(1)).await, own);
     assert!(refused.as_ref().is_err_and(|error| error.to_string().contains("another site")), "{refused:?}");
     other.stop().await;
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_disk_is_taken_into_service_while_the_node_keeps_trying_to_open_its_directory() {
+    let mut site = Site::start(1, 10).await;
+    let mut emptied = Vec::new();
+    for drive in (3..=10).map(DriveId) {
+        emptied.push((drive, site.drive_dir(drive).await));
+    }
+    site.kill(0).await;
+    site.wait_for_socket(0).await;
+    emptied.iter().for_each(|(_, dir)| std::fs::remove_dir_all(dir).unwrap());
+    site.restart(0).await;
+
+    let store = site.store(0);
+    wait_for("the node has caught up", MINUTE, || async { store.fresh(deadline()).await.is_ok() }).await;
+    let keep_trying = async {
+        loop {
+            store.run_work("open-drives", deadline()).await.ok();
+            tokio::task::yield_now().await;
+        }
+    };
+    let take_into_service = async {
+        let (replaced, added) = emptied.split_at(4);
+        for (drive, _) in replaced {
+            store.replace_drive(*drive, None).await.unwrap();
+        }
+        for (_, dir) in added {
+            store.add_drive(dir).await.unwrap();
+        }
+    };
+    tokio::select! {
+        () = keep_trying => {}
+        () = take_into_service => {}
+    }
+
+    wait_for("ten drives are online", MINUTE, || async {
+        let states = store.status().await.unwrap().drives.into_iter().filter_map(|drive| drive.health);
+        states.filter(|health| health.state == DriveServiceState::Online).count() == 10
+    })
+    .await;
     site.stop().await;
 }

@@ -1,9 +1,10 @@
 //! Formats, adds, opens and replaces the drives of this node.
 
-use std::io::ErrorKind;
+mod claims;
 mod opening;
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -29,6 +30,7 @@ use crate::shards::{
 use crate::site::metadata::SiteMetadata;
 use crate::store::Store;
 
+pub(crate) use claims::DirClaims;
 pub(crate) use opening::ServeDrives;
 
 /// Levels of directories by which a new drive sorts its shard files.
@@ -54,6 +56,7 @@ pub(crate) struct LocalDrives {
     pub(crate) packs: bool,
     /// Why one of the drives is not in service, as [`ServeDrives`] has last found.
     pub(crate) problem: Mutex<Option<String>>,
+    pub(crate) claims: DirClaims,
 }
 
 /// Asks the node of a drive to put another directory in its place.
@@ -100,6 +103,7 @@ impl Store {
     /// `Unavailable`: the directory cannot be used, and why.
     pub fn add_drive<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<DriveId, StoreError>> {
         Box::pin(async move {
+            let _claim = self.local_drives().claims.wait_for_claim(dir).await;
             if let Err(error) = Self::format_drive(self.runtime(), self.config().site, dir).await {
                 // An earlier call may have formatted the directory and failed before the drive was in
                 // service.
@@ -451,6 +455,7 @@ impl LocalDrives {
                 return Err(mucura_metadata::Rejection::NoSuchDrive.into());
             }
             let dir = request.path.unwrap_or_else(|| PathBuf::from(&record.path));
+            let _claim = self.claims.wait_for_claim(&dir).await;
             // An earlier call may have formatted the directory and failed before it replaced the drive.
             let identity = match Drive::identify(&self.runtime, &dir).await {
                 Ok(found) if found.site != self.metadata.site => {

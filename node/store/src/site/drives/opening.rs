@@ -106,11 +106,13 @@ impl ServeDrives {
             if self.running_since.contains_key(&dir) {
                 continue;
             }
+            let Some(claim) = self.drives.claims.try_claim(&dir) else { continue };
             let (next, receiver) = oneshot::channel();
             let (drives, turn) =
                 (self.drives.clone(), Turn { previous: std::mem::replace(&mut last, receiver), next });
             self.running_since.insert(dir.clone(), Instant::now());
             self.attempts.spawn(async move {
+                let _claim = claim;
                 (dir.clone(), drives.open_configured((&dir, runtime), turn, rescue).await)
             });
         }
@@ -130,10 +132,14 @@ impl ServeDrives {
             let (drives, drive) = (self.drives.clone(), failed.identity.drive);
             let is_due =
                 run.is_requested() || self.failures.get(&drive).is_none_or(|it| it.retry_at() <= now);
-            if is_due && !self.running_since.contains_key(&failed.dir) {
+            if is_due
+                && !self.running_since.contains_key(&failed.dir)
+                && let Some(claim) = drives.claims.try_claim(&failed.dir)
+            {
                 self.running_since.insert(failed.dir.clone(), now);
                 self.attempts.spawn(async move {
                     let result = drives.reopen(&failed, rescue).await;
+                    drop(claim);
                     if result.is_ok() {
                         tracing::info!(%drive, dir = %failed.dir.display(), "drive back in service");
                     }
