@@ -32,6 +32,8 @@ struct Inner {
     under_way: BTreeSet<String>,
     wrong: Vec<String>,
     counts: Counts,
+    /// How many writes each node has refused because of a quota.
+    over_quota: BTreeMap<usize, usize>,
 }
 
 /// How many operations had which outcome.
@@ -91,6 +93,11 @@ impl History {
         self.inner.lock().unwrap().clock
     }
 
+    /// How many writes these nodes have refused because of a quota.
+    pub(crate) fn writes_over_quota(&self, nodes: Range<usize>) -> usize {
+        self.inner.lock().unwrap().over_quota.range(nodes).map(|(_, count)| count).sum()
+    }
+
     /// Lets `look` read the record of all written values, or add to it.
     pub(crate) fn written<T>(&self, look: impl FnOnce(&mut Written) -> T) -> T {
         look(&mut self.inner.lock().unwrap().written)
@@ -132,6 +139,11 @@ impl History {
             }
             Err(Failure::Refused(why)) => {
                 self.event(&format!("{} refused: {why}", begun.description));
+                NoAnswer::Refused
+            }
+            Err(Failure::OverQuota(why)) => {
+                self.event(&format!("{} refused: {why}", begun.description));
+                *self.inner.lock().unwrap().over_quota.entry(at.node).or_default() += 1;
                 NoAnswer::Refused
             }
             Err(Failure::Unknown(why)) => {

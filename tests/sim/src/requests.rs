@@ -265,6 +265,8 @@ pub(crate) enum Failure {
     Rejected(Rejection),
     /// The node was down or could not serve the request; nothing was changed.
     Refused(String),
+    /// The write would exceed a quota; nothing was changed. The audit checks quotas.
+    OverQuota(String),
     /// The request may have been carried out, or may still be.
     Unknown(String),
     /// The answer can only come from a bug.
@@ -279,10 +281,9 @@ pub(crate) fn failure_of(error: StoreError) -> Failure {
         | StoreError::Rejected(
             Rejection::SessionEnded | Rejection::WriteSessionEnded | Rejection::SequenceForgotten,
         ) => Failure::Unknown(error.to_string()),
-        // An operator may end the replication to the client's site at any time, and the audit checks quotas.
-        StoreError::Rejected(Rejection::Detached | Rejection::QuotaExceeded(_)) => {
-            Failure::Refused(error.to_string())
-        }
+        // An operator may end the replication to the client's site at any time.
+        StoreError::Rejected(Rejection::Detached) => Failure::Refused(error.to_string()),
+        StoreError::Rejected(Rejection::QuotaExceeded(_)) => Failure::OverQuota(error.to_string()),
         StoreError::Rejected(rejection) => Failure::Rejected(rejection),
         StoreError::Internal { .. } | StoreError::WrongKey => Failure::Wrong(error.to_string()),
         StoreError::Unavailable { .. }

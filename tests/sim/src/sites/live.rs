@@ -105,10 +105,17 @@ impl LinkedSites<'_> {
         self.world.inspect(sites);
     }
 
+    /// How many writes each site has acknowledged or refused for a quota. In a partition, no other site can free a full bucket.
+    fn decided_writes(&self) -> Vec<usize> {
+        let over_quota = |site| self.world.history.writes_over_quota(self.shape.machines_of(site));
+        let acknowledged = self.ledger.changes(self.shape.sites()).into_iter().enumerate();
+        acknowledged.map(|(site, count)| count + over_quota(site)).collect()
+    }
+
     fn round(&mut self, round: &Round) -> Result<(), String> {
         let Round { after, line, lasts, order, strike } = round;
         self.world.pass(*after)?;
-        let before = self.ledger.changes(self.shape.sites());
+        let before = self.decided_writes();
         let stops_writes = [self.orders.next(), *order].iter().flatten().any(Order::stops_writes);
         self.begin_line_fault(*line);
         self.endure(*line, *lasts / 2)?;
@@ -123,7 +130,7 @@ impl LinkedSites<'_> {
         }
         self.endure(*line, *lasts / 2)?;
         if *lasts >= JUDGED && !stops_writes && self.orders.next().is_none() {
-            let after = self.ledger.changes(self.shape.sites());
+            let after = self.decided_writes();
             // A site that has not got the bucket yet has no clients.
             let idle = (0..after.len()).filter(|site| before[*site] > 0 && before[*site] == after[*site]);
             for site in idle {
