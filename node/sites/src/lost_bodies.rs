@@ -64,8 +64,9 @@ impl Sites {
             match self.mesh().call(node, LACKS_BODY, request.clone(), Instant::now() + ANSWER).await {
                 Ok(answer) => {
                     let lacks_body = decode(&answer)?;
-                    // A site that has started from old metadata may have the only copy on its own drives.
-                    if lacks_body && self.read(move |view| keeping(view, bucket)).await?.is_some() {
+                    // A site that has started from old metadata may have the only copy on its own drives, and may not
+                    // know that the bucket has a keeper.
+                    if lacks_body {
                         self.check_for_rollback(site, node).await?;
                     }
                     return Ok(lacks_body);

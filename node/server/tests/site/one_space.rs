@@ -72,7 +72,7 @@ pub(crate) async fn state(site: &Site) -> Value {
     buckets.as_array().unwrap().iter().find(|it| it["bucket"] == HOME).cloned().unwrap_or_default()
 }
 
-async fn put_rules(client: &Client, bucket: &str, prefixes: &[&str]) -> Response {
+pub(crate) async fn put_rules(client: &Client, bucket: &str, prefixes: &[&str]) -> Response {
     let rule = |prefix: &&str| {
         format!(
             "<Rule><Status>Enabled</Status><Filter><Prefix>{prefix}</Prefix></Filter>\

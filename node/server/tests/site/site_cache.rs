@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::harness::{Client, Site, files_below, noise, wait_for};
 use crate::one_space::{
-    FILES, HOME, SIZE, Space, agree, data, keep, path, state, status, wait_for_data, wait_for_keys,
-    wait_until_stored,
+    FILES, HOME, SIZE, Space, agree, data, keep, path, put_rules, state, status, wait_for_data,
+    wait_for_keys, wait_until_stored,
 };
 
 /// Ten files fit, and eviction leaves eight.
@@ -439,6 +439,42 @@ async fn a_keeper_that_has_only_fetched_data_since_its_snapshot_notices_a_rollba
     assert!(read().await.expect(200).bytes() == data("visit"));
     assert_eq!(lyon.findings().await, ["visit: recovered completed"]);
     assert_eq!(lyon.admin("ListLosses", json!({})).await["objects"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_site_that_is_rolled_back_to_before_a_bucket_had_a_keeper_gives_up_no_file() {
+    let resume = async |site: &Site, job: &str| site.admin("ResumeWork", json!({ "name": job })).await;
+    let Space { mut lyon, beijing, alice, visitor } = Space::linked().await;
+    put_rules(&alice.client, HOME, &[""]).await.expect(200);
+    tokio::join!(agree(&lyon, "beijing"), agree(&beijing, "lyon"));
+    wait_for_keys(&visitor.client, &FILES).await;
+    // Paused jobs cannot reveal the rollback before Lyon asks for the data.
+    for job in ["key-use", "home-quotas"] {
+        tokio::join!(lyon.pause(job), beijing.pause(job));
+    }
+    lyon.pause("site-bytes").await;
+    visitor.client.put(&path("visit"), data("visit")).await;
+    wait_for_keys(&alice.client, &[&FILES[..], &["visit"]].concat()).await;
+    lyon.pause("sites").await;
+    let snapshot = lyon.take_live_snapshot();
+    tokio::join!(resume(&lyon, "sites"), resume(&lyon, "site-bytes"));
+    let is_accepted = async || put_rules(&alice.client, HOME, &["thesis/"]).await.status == 200;
+    wait_for("the bucket is kept by folder", is_accepted).await;
+    wait_until_stored(&visitor.client, "visit", "lyon").await;
+    wait_for_files(&beijing, 1, 0).await;
+    beijing.pause("sites").await;
+    drop(alice);
+
+    lyon.roll_back_metadata(&snapshot).await;
+    resume(&lyon, "site-bytes").await;
+
+    let losses = async || lyon.admin("ListLosses", json!({})).await["objects"].clone();
+    let has_decided = async || !lyon.hold().await.is_null() || losses().await != json!([]);
+    wait_for("Lyon has noticed the rollback or given up the file", has_decided).await;
+    assert_eq!(losses().await, json!([]));
+    tokio::join!(resume(&lyon, "sites"), resume(&beijing, "sites"));
+    wait_for_data(&visitor.client, "visit", "visit").await;
+    assert_eq!(lyon.findings().await, ["visit: recovered completed"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
