@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use mucura_mesh::CallError;
 use mucura_metadata::{
     DirectoryRange, EndRecovery, NoteReturned, NoteSetBack, Replication, Scope, TakeBack, View, bucket_by_id,
     buckets_from, directory_of, followed_directory, last_start, lost_sites, peers, recovery, scope,
@@ -66,13 +67,19 @@ impl Sites {
         }
     }
 
-    /// Fails if `peer` has heard of a change that this site lacks, and then starts the recovery.
+    /// Fails if `peer` has heard of a change that this site lacks, and then starts the recovery. It also fails until this site has
+    /// the peer's directory, because only that tells a rolled-back site which buckets have a keeper.
     pub(crate) async fn check_for_rollback(&self, peer: SiteId, node: NodeId) -> Result<(), SitesError> {
         let followed = self.read(move |view| followed_directory(view, peer)).await?;
         let request = encode(&AskDirectory { followed, wait_ms: 0, room: ROOM_MAX });
         let response = self.mesh().call(node, DIRECTORY, request, Instant::now() + 4 * ANSWER).await;
         let news: DirectoryNews = decode(&response.map_err(SitesError::Unreachable)?)?;
-        self.check_whole(news.acknowledged.into_iter().collect()).await
+        self.check_whole(news.acknowledged.into_iter().collect()).await?;
+        if news.changes.items.is_empty() && news.changes.range.is_none() {
+            return Ok(());
+        }
+        let reason = "its latest changes have not arrived yet".to_owned();
+        Err(SitesError::Unreachable(CallError::Unreachable { reason }))
     }
 
     /// Takes back what another site knows of this one's users, access keys and buckets, if that is needed.

@@ -472,6 +472,8 @@ async fn a_site_that_is_rolled_back_to_before_a_bucket_had_a_keeper_gives_up_no_
     let has_decided = async || !lyon.hold().await.is_null() || losses().await != json!([]);
     wait_for("Lyon has noticed the rollback or given up the file", has_decided).await;
     assert_eq!(losses().await, json!([]));
+    let too_early = lyon.try_admin("EndHold", json!({ "since_ms": lyon.hold().await["since_ms"] })).await;
+    too_early.expect(409);
     tokio::join!(resume(&lyon, "sites"), resume(&beijing, "sites"));
     wait_for_data(&visitor.client, "visit", "visit").await;
     assert_eq!(lyon.findings().await, ["visit: recovered completed"]);
