@@ -12,7 +12,7 @@ use crate::decide::Decided;
 use crate::keys::{self, HOLD, NEW_TRASH};
 use crate::overlay::Overlay;
 use crate::query::{self, Found, get};
-use crate::record::{CounterRecord, RebuildRecord, TrashedVersion};
+use crate::record::{RebuildRecord, TrashedVersion};
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
 use crate::sync::renew_fingerprint;
@@ -84,8 +84,7 @@ pub(crate) fn start(cause: HoldCause, stamps: &Stamps, rows: &Overlay<'_>) -> Fo
         return Ok(());
     }
     let mut hold: Hold = get(rows, HOLD)?.unwrap_or_default();
-    let counters: CounterRecord = get(rows, keys::COUNTERS)?.unwrap_or_default();
-    (hold.since, hold.last_session) = (hold.since.max(stamps.timestamp()), SessionId(counters.session));
+    (hold.since, hold.last_session) = (hold.since.max(stamps.timestamp()), query::last_session(rows)?);
     hold.causes.insert(cause);
     rows.put(HOLD, &hold);
     renew_fingerprint(stamps, rows)
@@ -96,8 +95,9 @@ pub(crate) fn end(since: Timestamp, stamps: &Stamps, rows: &Overlay<'_>) -> Deci
     match hold(rows)? {
         None => return Ok(()),
         Some(hold) if hold.since != since => return Err(Rejection::PreconditionFailed.into()),
-        Some(_) => rows.delete(HOLD),
+        Some(hold) => search::await_peers(&hold, rows)?,
     }
+    rows.delete(HOLD);
     if let Some(rebuild) = query::unended_rebuild(rows)? {
         if rebuild.searched.is_none() {
             return Err(Rejection::OutOfTurn.into());

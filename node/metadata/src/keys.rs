@@ -38,6 +38,7 @@ pub(crate) const STATE_LOST: &[u8] = &[0x01, 12];
 pub(crate) const STEWARDS: &[u8] = &[0x01, 13];
 pub(crate) const UNMARKED_THROUGH: &[u8] = &[0x01, 14];
 pub(crate) const COMPUTERS_SINCE: &[u8] = &[0x01, 15];
+pub(crate) const AWAITED_PEERS: &[u8] = &[0x01, 16];
 pub(crate) const SITE_TABLE: u8 = 0x01;
 const SESSION: u8 = 0x02;
 const RESULT: u8 = 0x03;

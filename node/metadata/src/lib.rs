@@ -73,7 +73,7 @@ pub use query::{
     directory_page, drives, entries, events, exchange, first_untaken, followed_directory, format_version,
     found_objects, garbage, garbage_of_write, has_conflict, has_keys, has_objects, hiding_markers,
     incoming_buckets, is_accepted_by, is_handed_over, is_incomplete, is_invited, is_searching, is_shared,
-    keys_of_user, lacks_data, lag, last_directory_change, last_removed, last_start, list_files,
+    keys_of_user, lacks_data, lag, last_directory_change, last_removed, last_session, last_start, list_files,
     list_files_within, list_folders, list_objects, list_parts, list_trash, list_uploads, list_versions,
     listed_range, losses, lost_sites, lost_versions, maintenance, missing_bodies, missing_body,
     missing_bytes, newest_version, node, node_labels, nodes, notification_rules, overlong_feeds, page, part,

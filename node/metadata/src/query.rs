@@ -72,8 +72,8 @@ pub use sharing::{
     ConflictVersion, conflicts, has_conflict, has_objects, is_handed_over, is_shared, refusal_of_write,
 };
 pub use topology::{
-    drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
-    shared_keys, site, table, tables,
+    drives, format_version, last_session, maintenance, node, node_labels, nodes, removed_nodes, session,
+    sessions, shared_keys, site, table, tables,
 };
 pub(crate) use topology::{last_table, mapped_drive};
 pub use trash::{

@@ -27,7 +27,7 @@ pub(crate) use notes::{
 pub(crate) use recover::{recover_file, recover_version};
 pub use replica::{ReplicaDetails, ReplicaOf};
 pub(crate) use replica::{recover_replica, recover_trash_entry};
-pub(crate) use rollback::begin_after_rollback;
+pub(crate) use rollback::{AwaitedPeers, await_peers, begin_after_rollback, note_keeper, stop_awaiting};
 pub(crate) use uploads::note_upload;
 pub use uploads::{FoundUpload, UploadEnd, found_uploads, pending_upload};
 

@@ -37,6 +37,12 @@ impl Work for KeepAddresses {
         if self.told.as_ref() == Some(&known) && !is_due {
             return Ok(Next::after(LOOK));
         }
+        if self.told.as_ref().is_some_and(BTreeMap::is_empty) && !known.is_empty() {
+            // The shards of the next session have numbers that metadata from before the link does not know.
+            self.sites.inner().store.run_own_work("session");
+            // This job ends at a site without peers, and the new one may reveal a rollback.
+            self.sites.inner().store.run_own_work("find-shards");
+        }
         let mesh = self.sites.mesh();
         let authorities =
             known.iter().map(|(site, record)| (*site, record.ca_certificates.clone())).collect();

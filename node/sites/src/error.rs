@@ -52,6 +52,10 @@ pub enum SitesError {
     /// It was set back to an old state, or has just started and must first hear whether it was.
     #[error("this site is still recovering after a rollback; see `mucuractl site rejoin`")]
     Recovering,
+    #[error(
+        "no site has the data of a version; waiting for the job `sites` to fetch the latest bucket settings"
+    )]
+    DirectoryPending,
     #[error("the sites are not in sync: compare them later")]
     NotInStep,
     #[error(transparent)]

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use mucura_mesh::CallError;
 use mucura_metadata::{
     DirectoryRange, EndRecovery, NoteReturned, NoteSetBack, Replication, Scope, TakeBack, View, bucket_by_id,
     buckets_from, directory_of, followed_directory, last_start, lost_sites, peers, recovery, scope,
@@ -75,11 +74,8 @@ impl Sites {
         let response = self.mesh().call(node, DIRECTORY, request, Instant::now() + 4 * ANSWER).await;
         let news: DirectoryNews = decode(&response.map_err(SitesError::Unreachable)?)?;
         self.check_whole(news.acknowledged.into_iter().collect()).await?;
-        if news.changes.items.is_empty() && news.changes.range.is_none() {
-            return Ok(());
-        }
-        let reason = "its latest changes have not arrived yet".to_owned();
-        Err(SitesError::Unreachable(CallError::Unreachable { reason }))
+        let has_all = news.changes.items.is_empty() && news.changes.range.is_none();
+        if has_all { Ok(()) } else { Err(SitesError::DirectoryPending) }
     }
 
     /// Takes back what another site knows of this one's users, access keys and buckets, if that is needed.

@@ -199,10 +199,7 @@ fn replace(item: &SentItem, source: &Source, stamps: &mut Stamps, rows: &Overlay
             // Each site passes it on. Its peers then have it before any acknowledgement that leaves out far versions.
             if keeping::take(*bucket, from, sent, stamps.site(), rows)? {
                 changes::announce(item.item(), stamps, rows)?;
-                // The metadata to which this site was rolled back may have had no bucket with a keeper yet.
-                if query::unended_rebuild(rows)?.is_none() {
-                    search::begin_after_rollback(stamps, rows)?;
-                }
+                search::note_keeper(from, stamps, rows)?;
             }
             Ok(())
         }

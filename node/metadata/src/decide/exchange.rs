@@ -9,6 +9,7 @@ use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{Brake, ExchangeRecord, Exchanged, ReturnReport, Scope};
 use crate::reply::Rejection;
+use crate::search;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -64,7 +65,7 @@ pub(crate) fn note_in_step(
     }
     let record = ExchangeRecord { in_step: now, taken_then: record.taken, given_then: given, ..record };
     rows.put(keys::exchange(site), &record);
-    Ok(())
+    Ok(search::stop_awaiting(site, rows)?)
 }
 
 impl Brake {

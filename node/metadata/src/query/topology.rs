@@ -13,7 +13,8 @@ use crate::codec::{Record, decode};
 use crate::format_version::FIRST_LEVEL;
 use crate::keys;
 use crate::record::{
-    DriveRecord, MaintenanceEnd, NodeLabels, NodeRecord, SessionRecord, SharedKeysRecord, SiteRecord,
+    CounterRecord, DriveRecord, MaintenanceEnd, NodeLabels, NodeRecord, SessionRecord, SharedKeysRecord,
+    SiteRecord,
 };
 use crate::view::View;
 
@@ -169,6 +170,14 @@ fn tables_below(view: &dyn View, prefix: &[u8]) -> Found<BTreeMap<TableId, Place
 /// Rows cannot be read.
 pub fn session(view: &dyn View, id: SessionId) -> Found<Option<SessionRecord>> {
     get(view, &keys::session(id))
+}
+
+/// The highest number that a session of this site can have had so far.
+///
+/// # Errors
+/// Rows cannot be read.
+pub fn last_session(view: &dyn View) -> Found<SessionId> {
+    Ok(SessionId(get::<CounterRecord>(view, keys::COUNTERS)?.unwrap_or_default().session))
 }
 
 /// All sessions that have not been ended.

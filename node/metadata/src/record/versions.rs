@@ -18,7 +18,9 @@ use crate::placement::{
 use crate::remote_buckets::RemoteBucket;
 use crate::rename::{BodyOwner, Intent};
 use crate::replicas::{DamagedBody, Gaps};
-use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer};
+use crate::search::{
+    AwaitedPeers, Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer,
+};
 use crate::shares::{Check, DepartureCount, IdleRange, PathCursor, StoredDeparture};
 use crate::site_clock::SiteClock;
 use crate::stewards::{AccountVersion, Statement, Stewardships};
@@ -50,6 +52,7 @@ records! {
     EntryCursor, "account cursor": [Version::current(1)];
     AccountVersion, "account version": [Version::current(1)];
     Acknowledged, "acknowledgement": [Version::current(1)];
+    AwaitedPeers, "awaited peers": [Version::current(1)];
     BackendRecord, "back end": [Version::current(1)];
     BlobDamage, "blob damage": [Version::current(1)];
     BlobRecord, "blob": [Version::current(1)];

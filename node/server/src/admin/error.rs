@@ -154,6 +154,7 @@ impl From<SitesError> for AdminError {
             | SitesError::StillThere { .. } => ErrorCode::Conflict,
             SitesError::Unreachable(_)
             | SitesError::Malformed
+            | SitesError::DirectoryPending
             | SitesError::NotInStep
             | SitesError::Recovering => ErrorCode::ServiceUnavailable,
             SitesError::Identity(_) | SitesError::TooLong => ErrorCode::InternalError,

@@ -57,9 +57,6 @@ impl Handler for EndHold {
             Err(StoreError::Rejected(Rejection::OutOfTurn)) => {
                 "the search of the drives has not finished: `mucuractl jobs` shows what find-shards waits for"
             }
-            Err(StoreError::Rejected(Rejection::BucketRecovers)) => {
-                "this site has not caught up with every linked site since its rollback: see `mucuractl site list`"
-            }
             Err(error) => return Err(error.into()),
         };
         Err(AdminError::new(ErrorCode::Conflict, reason))

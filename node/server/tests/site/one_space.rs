@@ -89,6 +89,10 @@ impl Space {
     pub(crate) async fn linked() -> Self {
         let lyon = Site::start().await;
         let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
+        Self::link(lyon, beijing).await
+    }
+
+    pub(crate) async fn link(lyon: Site, beijing: Site) -> Self {
         lyon.link(&beijing).await;
         tokio::join!(
             lyon.set("replication.young_content_s", 0),
@@ -108,10 +112,13 @@ impl Space {
     }
 
     pub(crate) async fn start() -> Self {
-        let space = Self::linked().await;
-        tokio::join!(agree(&space.lyon, "beijing"), agree(&space.beijing, "lyon"));
-        wait_for_keys(&space.visitor.client, &FILES).await;
-        space
+        Self::linked().await.agreed().await
+    }
+
+    pub(crate) async fn agreed(self) -> Self {
+        tokio::join!(agree(&self.lyon, "beijing"), agree(&self.beijing, "lyon"));
+        wait_for_keys(&self.visitor.client, &FILES).await;
+        self
     }
 
     /// Stops Lyon, and drops the clients that hold its node.

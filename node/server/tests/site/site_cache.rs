@@ -33,6 +33,11 @@ async fn wait_for_files(site: &Site, stored: usize, cached: usize) {
     .await;
 }
 
+/// Whether the last failure of any job has this reason.
+async fn has_failed(site: &Site, reason: &str) -> bool {
+    site.admin("ListWorks", json!({})).await["works"].to_string().contains(reason)
+}
+
 /// Uploads two encrypted parts, of which the second is small enough to be stored in the metadata.
 async fn put_in_parts(client: &Client, key: &str) -> Vec<u8> {
     let begin =
@@ -472,11 +477,42 @@ async fn a_site_that_is_rolled_back_to_before_a_bucket_had_a_keeper_gives_up_no_
     let has_decided = async || !lyon.hold().await.is_null() || losses().await != json!([]);
     wait_for("Lyon has noticed the rollback or given up the file", has_decided).await;
     assert_eq!(losses().await, json!([]));
-    let too_early = lyon.try_admin("EndHold", json!({ "since_ms": lyon.hold().await["since_ms"] })).await;
-    too_early.expect(409);
+    // The operator ends the recovery and the hold before Lyon has heard of the keeper.
+    lyon.admin("RejoinSites", json!({ "alone": true })).await;
+    lyon.end_hold().await;
+    let waits = async || has_failed(&lyon, "latest bucket settings").await;
+    wait_for("Lyon waits or has given up the file", async || waits().await || losses().await != json!([]))
+        .await;
+    assert_eq!(losses().await, json!([]));
     tokio::join!(resume(&lyon, "sites"), resume(&beijing, "sites"));
     wait_for_data(&visitor.client, "visit", "visit").await;
     assert_eq!(lyon.findings().await, ["visit: recovered completed"]);
+    assert_eq!(lyon.hold().await["causes"], json!([{ "event": "rollback", "backend": null }]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_keeper_that_is_rolled_back_to_before_the_link_keeps_its_shards_until_it_is_linked_again() {
+    let mut lyon = Site::start().await;
+    let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
+    let snapshot = lyon.take_live_snapshot();
+    let Space { mut lyon, beijing, alice, visitor } = Space::link(lyon, beijing).await.agreed().await;
+    drop(alice);
+    visitor.client.put(&path("visit"), data("visit")).await;
+    wait_until_stored(&visitor.client, "visit", "lyon").await;
+    wait_for_files(&beijing, 0, 0).await;
+    let shards = lyon.shard_files();
+
+    lyon.roll_back_metadata(&snapshot).await;
+
+    let has_audited =
+        async || has_failed(&lyon, "newer than the metadata").await || lyon.shard_files() < shards;
+    wait_for("Lyon has compared its drives with the metadata", has_audited).await;
+    assert_eq!(lyon.shard_files(), shards);
+    lyon.link(&beijing).await;
+    wait_for_data(&visitor.client, "visit", "visit").await;
+    for key in FILES {
+        wait_for_data(&visitor.client, key, key).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -29,6 +29,8 @@ pub(crate) struct DriveAudit {
     pub(crate) was_rolled_back: bool,
     /// Whether the next audit must look for every file, because an operator has asked for it.
     pub(crate) looks_for_files: bool,
+    /// Whether leftovers were kept because the drive has shards of a later session than the metadata. Cleared when reported.
+    pub(crate) is_newer_than_metadata: bool,
     /// Whether the shards from just before an unclean stop are still to be verified.
     pub(crate) has_unverified_writes: bool,
     /// Whether shards may have moved away or been rebuilt in vain since the last audit began.

@@ -1,11 +1,11 @@
 //! Tells operators how a site was rebuilt from a copy of its metadata, and lets them start and end the hold on deletions.
 
 use mucura_identity::{ROOT_NAME, ROOT_USER};
-use mucura_metadata::hold::{self, Hold, HoldCause};
+use mucura_metadata::hold::{self, Hold};
 use mucura_metadata::search::{Fate, Finding, FindingCounts, count_lost_and_found, finding_counts, findings};
 use mucura_metadata::{
-    EndHold, ExecuteError, FoundWhat, RebuildRecord, Rejection, StartHold, View, bucket_by_id, bucket_name,
-    exchange, found_objects, is_searching, lost_sites, peers, rebuild, site, unended_rebuild, user,
+    EndHold, ExecuteError, FoundWhat, RebuildRecord, StartHold, View, bucket_by_id, bucket_name,
+    found_objects, is_searching, rebuild, site, user,
 };
 use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
@@ -125,33 +125,11 @@ impl Store {
     /// Ends the hold of this date.
     ///
     /// # Errors
-    /// `PreconditionFailed`: the hold has another date by now. `OutOfTurn`: a search is running. `BucketRecovers`: a search may
-    /// still begin.
+    /// `PreconditionFailed`: the hold has another date by now. `OutOfTurn`: a search is running.
     pub async fn end_hold(&self, since: Timestamp, deadline: Instant) -> Result<(), StoreError> {
-        self.fresh(deadline).await?;
-        if self.metadata().read(may_need_search).await? {
-            return Err(StoreError::Rejected(Rejection::BucketRecovers));
-        }
         self.metadata().gateway.repeatable(EndHold { since }, deadline).await?;
         tracing::info!("an operator has ended the hold on deletions");
         self.objects().garbage.ring();
         Ok(())
     }
-}
-
-/// Whether a linked site may still tell this rolled-back site that a bucket has a keeper. That starts a search only during the hold.
-fn may_need_search(view: &dyn View) -> Result<bool, ExecuteError> {
-    let Some(hold) = hold::hold(view)?.filter(|hold| hold.causes.contains(&HoldCause::Rollback)) else {
-        return Ok(false);
-    };
-    if unended_rebuild(view)?.is_some() {
-        return Ok(false);
-    }
-    let lost = lost_sites(view)?;
-    for peer in peers(view)?.into_keys().filter(|peer| !lost.contains_key(peer)) {
-        if exchange(view, peer)?.in_step < hold.since {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }

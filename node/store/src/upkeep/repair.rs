@@ -44,6 +44,8 @@ const LOGGED_MAX: usize = 8;
 /// The longest pause after repairs have failed.
 const REST_MAX: Duration = Duration::from_secs(60);
 const NOT_NOW: &str = "some shards cannot be rebuilt now";
+const DRIVES_ARE_NEWER: &str = "the drives are newer than the metadata, so leftover shards are kept: if the site was \
+                                rolled back to before a link, link it again";
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What the activities of the job share.
@@ -332,6 +334,11 @@ impl Work for RepairDrives {
             }
         }
         let Repaired { done, failed } = self.repair_drives(run).await?.total;
+        for drive in self.repairer.keeper.drives() {
+            if self.repairer.with_audit(&drive, |audit| std::mem::take(&mut audit.is_newer_than_metadata)) {
+                run.note_failure(DRIVES_ARE_NEWER);
+            }
+        }
         match (done, failed) {
             (0, 0) if Instant::now() < self.busy_until => Ok(Next::after(BUSY_INTERVAL)),
             (0, 0) => Ok(Next::after(POLL_INTERVAL)),

@@ -235,7 +235,10 @@ impl Shared {
             self.allowed(entry, &mut permit).await;
             let steps = async { self.steps(entry, &mut permit, make()).await };
             match AssertUnwindSafe(steps).catch_unwind().await {
-                Ok(End::Finished) => return entry.journal.set_state(WorkState::Finished),
+                Ok(End::Finished) => {
+                    entry.journal.set_state(WorkState::Finished);
+                    entry.bell.requested().await;
+                }
                 Ok(End::Forbidden) => {}
                 Err(_) => {
                     tracing::error!(work = kind.name, "background job panicked; restarting it");

@@ -55,7 +55,7 @@ pub enum Next {
     /// All is done for now. The next step begins at this moment, or when
     /// somebody rings the work's bell.
     Idle(Instant),
-    /// Nothing will be left to do before the node starts anew.
+    /// Nothing is left to do until the node restarts or the job is requested.
     Finished,
 }
 

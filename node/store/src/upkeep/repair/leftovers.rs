@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mucura_chunks::{ChunkError, Drive, ShardName};
 use mucura_metadata::hold::hold;
-use mucura_metadata::{ExecuteError, View, chunk, exchange, peers, session};
+use mucura_metadata::{ExecuteError, View, chunk, exchange, last_session, peers, session};
 use mucura_types::{ChunkId, DriveId, PlantedBug, SessionId, Timestamp, WriteId, is_planted};
 use tokio::time::{Instant, sleep};
 
@@ -60,13 +60,12 @@ impl Repairer {
         only: Option<SessionId>,
         is_paced: bool,
     ) -> Result<usize, StoreError> {
-        // The writes of a session count from 1.
-        let before = |session| ShardName {
-            chunk: ChunkId { write: WriteId { session, counter: 0 }, number: 0 },
-            position: 0,
-        };
+        if self.is_newer_than_metadata(drive).await? {
+            self.with_audit(drive, |audit| audit.is_newer_than_metadata = true);
+            return Ok(0);
+        }
         let is_meant = |shard: &ShardName| only.is_none_or(|session| shard.chunk.write.session == session);
-        let (id, mut after, mut removed) = (drive.identity().drive, only.map(before), 0);
+        let (id, mut after, mut removed) = (drive.identity().drive, only.map(start_of), 0);
         loop {
             // The drive must be listed before the metadata is read. The metadata lists a session until none
             // of its writes can be committed any more. So a shard that was there before, and of which then
@@ -94,6 +93,17 @@ impl Repairer {
                 sleep(begun.elapsed()).await;
             }
         }
+    }
+
+    /// Whether the drive has a shard of a session that the metadata has not opened yet. A link raises the numbers of sessions, so
+    /// this reveals a rollback to before the link, about which the site can ask no peer.
+    async fn is_newer_than_metadata(&self, drive: &Drive) -> Result<bool, StoreError> {
+        let next = SessionId(self.metadata.read(last_session).await?.0.saturating_add(1));
+        let page = drive.list(Some(start_of(next)), 1).await.map_err(StoreError::unavailable)?;
+        let Some(newer) = page.shards.first() else { return Ok(false) };
+        // This node may not have applied the opening of that session yet.
+        self.metadata.consensus.linearize(READ_TIMEOUT).await.map_err(StoreError::unavailable)?;
+        Ok(newer.chunk.write.session > self.metadata.read(last_session).await?)
     }
 
     /// Removes the shards that other drives have taken over, and those that were in use at the last try.
@@ -155,6 +165,11 @@ impl Repairer {
         };
         self.metadata.scan(read).await
     }
+}
+
+/// A name before those of all shards of a session, whose writes count from 1.
+fn start_of(session: SessionId) -> ShardName {
+    ShardName { chunk: ChunkId { write: WriteId { session, counter: 0 }, number: 0 }, position: 0 }
 }
 
 /// Returns the leftovers among the shards of a drive, and the open sessions that may still commit others.
