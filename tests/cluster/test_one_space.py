@@ -15,6 +15,7 @@ from botocore.exceptions import ClientError
 from cluster.test_set_back import copy_disks, set_back
 from cluster.test_sites import arrives, client, far_apart, link, user_of
 from conftest import FULL
+from harness.layout import drives, shards
 from harness.manual import Terminal, signed_in
 from harness.metrics import metric
 from harness.pages import Pages
@@ -62,6 +63,16 @@ def declare_lyon_lost(beijing):
     return wait_for(
         lambda: beijing.ctl().attempt("site", "lost", "lyon", "--yes").stdout, 120, "lyon is lost"
     )
+
+
+def roll_back_metadata(site, snapshot):
+    """Starts the site from the snapshot's metadata, with its drives as they are now."""
+    site.kill(0)
+    for drive in site.path(0).glob("drive*"):
+        shutil.rmtree(snapshot / drive.name)
+        drive.rename(snapshot / drive.name)
+    set_back(site, snapshot)
+    site.wait_until_whole()
 
 
 def test_the_commands_of_both_pages(new_demo, folder):
@@ -198,12 +209,7 @@ def test_a_keeper_that_starts_from_old_metadata_during_a_partition_keeps_its_new
         wait_for(lambda: stored(beijing, "space").get("absent_versions"), 60, "the name arrives")
 
         with wan.cut():
-            lyon.kill(0)
-            for drive in lyon.path(0).glob("drive*"):
-                shutil.rmtree(snapshot / drive.name)
-                drive.rename(snapshot / drive.name)
-            set_back(lyon, snapshot)
-            lyon.wait_until_whole()
+            roll_back_metadata(lyon, snapshot)
             assert client(lyon, keys).list_objects_v2(Bucket="space")["KeyCount"] == 0
 
         wait_for(lambda: lyon.ctl().json("hold")["hold"], 120, "the rollback is noticed")
@@ -214,6 +220,38 @@ def test_a_keeper_that_starts_from_old_metadata_during_a_partition_keeps_its_new
         wait_for(lambda: lyon.ctl().json("hold", "end", "--yes"), 60, "the hold has ended")
         for site in (lyon, beijing):
             assert client(site, keys).get_object(Bucket="space", Key="newer")["Body"].read() == body
+
+
+def test_a_keeper_that_is_rolled_back_to_before_the_link_loses_no_file(new_demo):
+    lyon, beijing = (new_demo(nodes=1, options=["--name", name]) for name in ("lyon", "beijing"))
+    keys, body = user_of(lyon), os.urandom(MB)
+    snapshot = copy_disks(lyon)
+    link(lyon, beijing)
+    enable(lyon, beijing)
+    client(lyon, keys).create_bucket(Bucket="space")
+    client(lyon, keys).put_object(Bucket="space", Key="only", Body=body)
+    wait_for(lambda: stored(beijing, "space").get("absent_versions"), 60, "the name arrives")
+
+    def count_shards():
+        return sum(len(shards(drive)) for drive in drives(lyon.path(0)))
+
+    before = count_shards()
+    roll_back_metadata(lyon, snapshot)
+
+    def has_audited():
+        # Shards with the number of the open session are never removed.
+        for job in ("session", "repair"):
+            lyon.ctl().run("jobs", "run", job)
+        return "newer than the metadata" in lyon.ctl().run("jobs") or count_shards() < before
+
+    wait_for(has_audited, 60, "the drives are compared with the metadata", 1)
+    assert count_shards() == before
+    link(lyon, beijing)
+    wait_for(lambda: lyon.ctl().json("hold")["hold"], 120, "the rollback is noticed")
+    wait_for(lambda: lyon.ctl().json("metadata")["rebuilt"], 120, "the search has begun")
+    wait_for(lambda: lyon.ctl().attempt("hold", "end", "--yes").returncode == 0, 60, "the hold has ended")
+    for site in (lyon, beijing):
+        assert client(site, keys).get_object(Bucket="space", Key="only")["Body"].read() == body
 
 
 def test_many_names_arrive_without_their_data(folder):
