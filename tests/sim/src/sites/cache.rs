@@ -110,6 +110,8 @@ impl Workload {
         }
         self.end_any_hold(site).await?;
         let after = self.converge().await?;
+        // The hold has started again if it ended before the site had heard of the keeper.
+        self.end_any_hold(site).await?;
         // The search may also have found an upload that was never acknowledged, and that overwrites a version.
         let is_known =
             |it: &ListedVersion, all: &[ListedVersion]| all.iter().any(|other| other.order == it.order);
