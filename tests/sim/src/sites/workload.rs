@@ -108,19 +108,23 @@ impl Workload {
         for site in (0..self.shape.sites()).filter(|_| self.collects_all_garbage && self.rebuilt.is_none()) {
             self.console.shared.leave(self.console.settle(self.first(site)).await?);
         }
+        // A site that begins to compare the bucket after a rollback counts as pending, until it can report the end of that.
+        let marks = match self.shape.keeps_by_folder {
+            true => Some(self.console.until("all marked versions are confirmed", || self.marks(0)).await?),
+            false => None,
+        };
         // Each site must have all bytes itself by now.
         self.orders.isolate();
         sleep(Duration::from_secs(1)).await;
-        if !self.shape.keeps_by_folder {
-            return self.read_all(&last).await;
+        match marks {
+            Some(marks) => self.read_kept(&last, &marks).await,
+            None => self.read_all(&last).await,
         }
-        self.read_kept(&last).await
     }
 
     /// Without any link, the keeper reads all versions, and the other sites those that are marked. A far one may fail, but
     /// must not be reported as missing.
-    async fn read_kept(&self, last: &[ListedVersion]) -> Result<(), String> {
-        let marks = self.marks(0).await?;
+    async fn read_kept(&self, last: &[ListedVersion], marks: &KeptFolders) -> Result<(), String> {
         let mut sites = Vec::from_iter(0..self.shape.sites());
         sites.sort_by_key(|site| marks.keeper != Some(site_name(*site)));
         for (site, listed) in sites.iter().flat_map(|site| last.iter().map(move |listed| (*site, listed))) {
@@ -130,7 +134,7 @@ impl Workload {
                 // Each of these waits for an unreachable site.
                 Err(_) => {
                     self.console.history.coverage.count("far version in a partition");
-                    return self.read_marked(last, &marks).await;
+                    return self.read_marked(last, marks).await;
                 }
                 Ok(_) => {}
             }
